@@ -2,7 +2,7 @@
  * `import { openQueue } from "kontiki/queue"`: sends jobs, and consumes them in share groups, for Kontiki and Apache
  * Kafka. docs/develop/queues.md is the manual.
  */
-import { emitWarning, makeClientWorld } from "./platform/host/client-world.js";
+import { emitWarning, makeClientWorld } from "./platform/host/client-library-runtime.js";
 import { ShareQueue } from "./client/queue/queue.js";
 import type { Queue, QueueOptions } from "./client/queue/types.js";
 

@@ -15,12 +15,17 @@ import {
   type StoppedTestContainer,
   Wait,
 } from "testcontainers";
-import { type Ask, type RemoteCluster, remoteCluster } from "./testing/kit/control/remote.js";
-import { checkOptions } from "./testing/kit/options.js";
+import { type Ask, type RemoteCluster, remoteCluster } from "./testing/kit/control/http-api-client.js";
+import { checkOptions } from "./testing/kit/validate-cluster-options.js";
 import type { TestClusterOptions } from "./testing/kit/types.js";
-import { addressText } from "./platform/world/address.js";
+import { addressText } from "./platform/world/host-port-format.js";
 
-export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from "./testing/kit/control/remote.js";
+export type {
+  RemoteBroker,
+  RemoteCluster,
+  RemoteFault,
+  RemoteSnapshot,
+} from "./testing/kit/control/http-api-client.js";
 
 /** The options of `startTestCluster`, except for addresses and logging. Paths in settings refer to the container. */
 export type KontikiContainerOptions = Omit<TestClusterOptions, (typeof NOT_HERE)[number]>;

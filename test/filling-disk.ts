@@ -1,8 +1,8 @@
 /** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
-import { override } from "../src/platform/base/override.js";
+import { override } from "../src/platform/base/method-override-proxy.js";
 import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
 import { retryWhileExhausted } from "../src/platform/world/full-disk.js";
-import type { World } from "../src/platform/world/world.js";
+import type { World } from "../src/platform/world/side-effects-interface.js";
 
 export class FillingDisk {
   /** Calls that may need room. */

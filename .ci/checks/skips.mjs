@@ -53,16 +53,16 @@ const BY_SYSTEM = [
   { in: "host/other-systems.test.ts", name: /takes the place of a socket/, most: 1, when: isWindows, why: "Node has no socket files" },
   { in: "host/unacknowledged.test.ts", name: /a single large write/, most: 2, when: isWindows, why: "a write reports no progress" },
   { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isWindows, why: "chmod cannot deny reading" },
-  { in: "existing-kafka-data.test.ts", name: /on a real volume/, most: 1, when: isWindows, why: "volumes are Unix mount points" },
+  { in: "detect-kafka-data.test.ts", name: /on a real volume/, most: 1, when: isWindows, why: "volumes are Unix mount points" },
   { in: "config-providers.test.ts", name: /a mounted Secret/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
-  { in: "cluster-file/documents.test.ts", name: /a mounted ConfigMap/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
+  { in: "cluster-file/parse-all-documents.test.ts", name: /a mounted ConfigMap/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
 ];
 
 /** These need root, and a kernel that lets it mount file systems and make namespaces. */
 // prettier-ignore
 const PRIVILEGED = [
   { in: "real-full-disk.e2e.test.ts", name: /./, most: 4, needs: "mounts" },
-  { in: "store/directory.e2e.test.ts", name: /a full disk is named/, most: 1, needs: "mounts" },
+  { in: "store/local-directory-store.e2e.test.ts", name: /a full disk is named/, most: 1, needs: "mounts" },
   { in: "e2e/full-disk.e2e.test.ts", name: /^a disk filled by a producer/, most: 1, needs: "mounts" },
   { in: "start-and-stop.e2e.test.ts", name: /a node that is process 1/, most: 3, needs: "namespaces" },
   { in: "ipv6.e2e.test.ts", name: /./, most: 4, needs: "namespaces" },

@@ -2,11 +2,11 @@
  * Reads a new password from a file or standard input, or prompts for it twice. Passing it on the command line is a last
  * resort, because other users of the machine can read it there.
  */
-import { decodeText } from "../platform/base/text-file.js";
+import { decodeText } from "../platform/base/detect-text-encoding.js";
 import { typedSecret } from "../platform/host/terminal/secret-input.js";
 import { UserError } from "../client/cluster/errors.js";
-import { openInput, readInput } from "./input.js";
-import { checkedPassword, PASSWORD_LENGTH_MAX } from "../tools/access/password.js";
+import { openInput, readInput } from "./standard-input.js";
+import { checkedPassword, PASSWORD_LENGTH_MAX } from "../tools/access/validate-password.js";
 import { readFileOf } from "../tools/common/input-file.js";
 
 export interface PasswordSource {

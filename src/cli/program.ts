@@ -1,6 +1,6 @@
 /** Builds the `kontiki` program. Each command imports its implementation lazily, to keep startup fast. */
-import { commandLine, exit } from "../platform/host/process/process.js";
-import { Command, configureHelp, USAGE } from "./command-line.js";
+import { commandLine, exit } from "../platform/host/process/args-env-stdio.js";
+import { Command, configureHelp, USAGE } from "./shared-command-helpers.js";
 import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
 import { backupCommands } from "./commands/backup.js";
@@ -38,7 +38,7 @@ import { transactionsCommands } from "./commands/transactions.js";
 import { usersCommands } from "./commands/users.js";
 import { votersCommands } from "./commands/voters.js";
 import { zookeeperCommand } from "./commands/zookeeper.js";
-import { commandInsteadOf } from "./kafka-tool-compat/tools.js";
+import { commandInsteadOf } from "./kafka-tool-compat/tool-to-command-map.js";
 import { inOurWords } from "./kafka-tool-compat/translate.js";
 import { groupHelp } from "./help-groups.js";
 import { VERSION } from "../client/connection/version.js";

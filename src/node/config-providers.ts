@@ -3,10 +3,10 @@
  * `${dir:/run/secrets:password}`, `${env:PASSWORD}`. They are declared by `config.providers=file,dir,env`, and
  * `config.providers.file.class=` for each.
  */
-import { decodeText } from "../platform/base/text-file.js";
-import { readInputFile } from "../platform/host/disk/input-file.js";
-import { absolutePath } from "../platform/host/process/process.js";
-import { listOf } from "../controller/metadata/setting-value.js";
+import { decodeText } from "../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../platform/host/disk/read-user-file.js";
+import { absolutePath } from "../platform/host/process/args-env-stdio.js";
+import { listOf } from "../controller/metadata/parse-setting-value.js";
 import { PropertiesError, readProperties } from "./properties.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,17 +2,17 @@
  * A node's configuration, parsed from its settings: identity, roles, listeners and peers. `BrokerConfig` is the part
  * that every broker needs, in both Raft and ZooKeeper mode.
  */
-import { nodeId, type NodeId, type Uuid } from "../platform/base/ids.js";
+import { nodeId, type NodeId, type Uuid } from "../platform/base/branded-id-types.js";
 import type { AccessConfig } from "../broker/server/acl-authorizer.js";
-import type { OriginOf } from "../broker/server/dialled-address.js";
-import type { ListenerImage } from "../controller/metadata/image.js";
+import type { OriginOf } from "../broker/server/per-client-advertised-host.js";
+import type { ListenerImage } from "../controller/metadata/image-interfaces.js";
 import type { PeerTls } from "../broker/replication/follower/replica-client.js";
-import { isWildcard, readAddress, readListeners, type Address, type NamedAddress } from "./addresses.js";
-import { exposureOf, type Exposure } from "../protocol/security/exposed-controllers.js";
+import { isWildcard, readAddress, readListeners, type Address, type NamedAddress } from "./parse-addresses.js";
+import { exposureOf, type Exposure } from "../protocol/security/unauthenticated-controller-check.js";
 import type { ListenerSecurity, SecurityProtocol } from "../protocol/security/listener-security.js";
 import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { readQuorum, type Voter } from "./quorum-config.js";
-import { accessConfig } from "./security/access-settings.js";
+import { accessConfig } from "./security/authorizer-settings.js";
 import { interBrokerListener, listenerProtocols, listenerSecurity } from "./security/listener-security.js";
 import {
   type NodeSecurity,
@@ -20,7 +20,7 @@ import {
   readNodeSecurity,
   readPeerTls,
   restrictToNodes,
-} from "./security/node-security.js";
+} from "./security/inter-node-mtls.js";
 import { SettingsError, type Settings } from "./settings.js";
 
 export interface BrokerConfig {

@@ -1,15 +1,15 @@
 /** The controller role: the Raft quorum, and the service that makes metadata changes. It can run in any thread. */
-import { serveEvents } from "../broker/server/events/controller-calls.js";
+import { serveEvents } from "../broker/server/events/controller-events-rpc.js";
 import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
 import type { MetadataMachine } from "../controller/quorum/metadata-state-machine.js";
 import { ControllerService } from "../controller/quorum/controller-service.js";
 import { meterController } from "./metrics/controller-metrics.js";
-import { startQuorum } from "../controller/raft/driver.js";
-import type { MetadataImage } from "../controller/metadata/image.js";
+import { startQuorum } from "../controller/raft/quorum-implementation.js";
+import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL } from "../controller/metadata/records.js";
-import type { Quorum, QuorumInspection, StateMachine } from "../controller/raft/quorum.js";
-import type { World } from "../platform/world/world.js";
+import type { Quorum, QuorumInspection, StateMachine } from "../controller/raft/quorum-interfaces.js";
+import type { World } from "../platform/world/side-effects-interface.js";
 import type { NodeConfig } from "./config.js";
 
 export interface ControllerRole {

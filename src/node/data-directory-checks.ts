@@ -2,20 +2,20 @@
  * Checks a node's data directories before startup: which node owns them, whether they are writable, and their log
  * count.
  */
-import { errorMessage } from "../platform/base/cross-realm.js";
-import { quoted } from "../platform/format/shell.js";
-import { MORE_FILES } from "../platform/host/disk/fault.js";
-import { listDirectory } from "../platform/host/disk/temporary.js";
-import { mountPoints, type WriteObstacle, writeObstacle } from "../platform/host/process/container.js";
-import { pathBeside, readTextFile } from "../platform/host/process/process.js";
+import { errorMessage } from "../platform/base/cross-realm-type-checks.js";
+import { quoted } from "../platform/format/shell-quoting.js";
+import { MORE_FILES } from "../platform/host/disk/file-error-mapping.js";
+import { listDirectory } from "../platform/host/disk/temporary-directories.js";
+import { mountPoints, type WriteObstacle, writeObstacle } from "../platform/host/process/container-file-helpers.js";
+import { pathBeside, readTextFile } from "../platform/host/process/args-env-stdio.js";
 import { UnusableLogDirectory, ownershipProblem, type DirectoryView } from "../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { parsePartitionDirName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
-import { IGNORE_KAFKA, findExistingKafkaData } from "./existing-kafka-data.js";
+import { IGNORE_KAFKA, findExistingKafkaData } from "./detect-kafka-data.js";
 import type { ProcessConfig } from "./process-config.js";
-import { findTakenOver, takeoverProblem } from "./takeover-record.js";
+import { findTakenOver, takeoverProblem } from "./kafka-migration-marker-file.js";
 
 /**
  * Checks ownership without writing anything.

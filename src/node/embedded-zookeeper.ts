@@ -1,8 +1,8 @@
 /** The built-in ZooKeeper server inside the caller's process, for an embedded cluster. */
-import { nodeId } from "../platform/base/ids.js";
+import { nodeId } from "../platform/base/branded-id-types.js";
 import type { LogSink } from "../platform/host/logging/logger.js";
 import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
-import { makeWorld } from "../platform/host/world.js";
+import { makeWorld } from "../platform/host/create-real-world.js";
 import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
 import { OWN_TICK_MS } from "./dev-settings.js";
 import { OWN_ZOOKEEPER } from "./data-directory-checks.js";

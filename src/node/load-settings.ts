@@ -1,17 +1,17 @@
 /** Loads a node's settings from files and the environment, which overrides them. */
-import { decodeText } from "../platform/base/text-file.js";
-import { readInputFile } from "../platform/host/disk/input-file.js";
-import { absolutePath } from "../platform/host/process/process.js";
+import { decodeText } from "../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../platform/host/disk/read-user-file.js";
+import { absolutePath } from "../platform/host/process/args-env-stdio.js";
 import { ALL_DIRECTORIES } from "./config.js";
 import { isProviderSetting, type Resolved, resolveValues } from "./config-providers.js";
 import { consoleConfig } from "./console/config.js";
 import { fillIn } from "./setting-placeholders.js";
 import { processConfig } from "./process-config.js";
-import { withEnvironment } from "./environment-settings.js";
+import { withEnvironment } from "./special-environment-variables.js";
 import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
-import { applyTakeover } from "./takeover-record.js";
-import { applyEscapes } from "./variable-escapes.js";
+import { applyTakeover } from "./kafka-migration-marker-file.js";
+import { applyEscapes } from "./env-backslash-escapes.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 type Files = string | readonly string[] | null;

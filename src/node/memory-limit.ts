@@ -1,6 +1,6 @@
 /** The memory limit of a node's process: applied before the node starts, and logged once. */
 import { sizeText } from "../platform/format/sizes.js";
-import { isDescriptorPath } from "../platform/host/disk/input-file.js";
+import { isDescriptorPath } from "../platform/host/disk/read-user-file.js";
 import { heapMibFor, restartWithHeapFor } from "../platform/host/process/heap-size.js";
 import { fixProcessLimit, memoryLimits, processLimit } from "../platform/host/process/memory-limits.js";
 import type { Logger } from "../platform/world/logger.js";

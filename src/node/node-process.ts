@@ -3,7 +3,7 @@
  * metrics and health, the console, and the schema registry's listener.
  */
 import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
-import type { HttpServer } from "../platform/host/http/http.js";
+import type { HttpServer } from "../platform/host/http/metrics-health-server.js";
 import { isInContainer } from "../platform/host/network/connection-origin.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import {
@@ -16,38 +16,38 @@ import {
   onUncaughtError,
   sendToParent,
   uptimeMs,
-} from "../platform/host/process/process.js";
+} from "../platform/host/process/args-env-stdio.js";
 import { PortCarrier } from "../platform/host/rpc/message-port.js";
-import type { OnStranger } from "../platform/host/rpc/accept.js";
-import type { RpcHub } from "../platform/host/rpc/hub.js";
-import type { RpcSecurity } from "../platform/host/rpc/security.js";
+import type { OnStranger } from "../platform/host/rpc/grpc-connection-acceptor.js";
+import type { RpcHub } from "../platform/host/rpc/stream-router.js";
+import type { RpcSecurity } from "../platform/host/rpc/mutual-tls-authentication.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
-import { runtimeVersion } from "../platform/host/process/machine-facts.js";
-import { releaseToUse } from "../platform/host/process/runtime-version.js";
-import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { runtimeVersion } from "../platform/host/process/benchmark-machine-specs.js";
+import { releaseToUse } from "../platform/host/process/vulnerable-nodejs-versions.js";
+import { makeWorld, type HostWorld } from "../platform/host/create-real-world.js";
 import { trimMallocHeaps } from "../platform/host/process/malloc-trim.js";
-import { watchStalls } from "../platform/host/process/stall-watch.js";
-import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
-import { preventDeadlockAtExit } from "../platform/host/system-library.js";
-import { addressText } from "../platform/world/address.js";
+import { watchStalls } from "../platform/host/process/event-loop-stall-monitor.js";
+import { keepYoungHeapSmall } from "../platform/host/process/shrink-young-generation.js";
+import { preventDeadlockAtExit } from "../platform/host/libc-loader.js";
+import { addressText } from "../platform/world/host-port-format.js";
 import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
 import type { BrokerTextName } from "../controller/metadata/broker-settings.js";
 import type { BrokerRole } from "./broker-role.js";
-import { CatchingUp } from "./isr-catch-up.js";
+import { CatchingUp } from "./startup-isr-readiness.js";
 import type { ConsoleConfig } from "./console/config.js";
-import { serveRoutes, type NodeView } from "./http-routes.js";
-import { keptKafkaFiles } from "./existing-kafka-data.js";
+import { serveRoutes, type NodeView } from "./health-and-metrics-routes.js";
+import { keptKafkaFiles } from "./detect-kafka-data.js";
 import { logMemoryLimit } from "./memory-limit.js";
-import { nodeReports, processMeter } from "./node-reports.js";
+import { nodeReports, processMeter } from "./describe-metrics-collector.js";
 import type { ProcessConfig } from "./process-config.js";
-import type { RegistryConfig } from "./schemas/config.js";
+import type { RegistryConfig } from "./schemas/registry-listener-config.js";
 import { httpsUses } from "./security/certificate-roles.js";
-import { watchBrokerCertificates } from "./security/node-certificates.js";
-import { UntrustedNodes } from "./security/untrusted-nodes.js";
+import { watchBrokerCertificates } from "./security/collect-certificate-status.js";
+import { UntrustedNodes } from "./security/peer-certificate-failure-log.js";
 import { StopRequests, shutdownOf } from "./shutdown.js";
-import { findTakenOver } from "./takeover-record.js";
-import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
+import { findTakenOver } from "./kafka-migration-marker-file.js";
+import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port-warnings.js";
 
 const CLOSE_MAX_MS = 20_000;
 /** If the node is stopped during startup, how long its controller may take to transfer leadership. */
@@ -156,7 +156,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
     }
     if (registry !== null) {
-      const { serveNodeRegistry } = await import("./schemas/node-registry.js");
+      const { serveNodeRegistry } = await import("./schemas/start-registry-listener.js");
       running.registry = await serveNodeRegistry(registry, await named, () => running.broker?.services ?? null, lines);
     }
     const untrusted = new UntrustedNodes();
@@ -187,7 +187,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world);
     const load = async (its: HostWorld) => {
       const { startBroker } = await import("./broker-role.js");
-      const { brokerCoordination } = await import("./coordination.js");
+      const { brokerCoordination } = await import("./select-raft-or-zookeeper.js");
       const settled = await named;
       const coordination = await brokerCoordination(its, settled, hub?.self ?? null);
       const https = [...httpsUses("console", web), ...httpsUses("schemas", registry)];
@@ -261,7 +261,7 @@ async function startHub(
   security: RpcSecurity | null,
   onStranger: OnStranger,
 ): Promise<RpcHub> {
-  const { RpcHub } = await import("../platform/host/rpc/hub.js");
+  const { RpcHub } = await import("../platform/host/rpc/stream-router.js");
   if (config.coordinator === "raft") return RpcHub.start({ listen: null, security }); // outbound connections only
   const { listen, advertised } = config.rpc;
   const host = advertised.host === "" ? (await named).machineName : advertised.host;

@@ -5,10 +5,10 @@
 import { readConnectString } from "../controller/zookeeper/client/connect-string.js";
 import type { ZooKeeperConfig } from "../controller/zookeeper/client/session.js";
 import type { BrokerListName } from "../controller/metadata/broker-settings.js";
-import { isWildcard, readListeners, type Address } from "./addresses.js";
+import { isWildcard, readListeners, type Address } from "./parse-addresses.js";
 import { brokerConfig, nodeConfig, type BrokerConfig, type NodeConfig } from "./config.js";
 import { listenerProtocols } from "./security/listener-security.js";
-import { type NodeSecurity, readNodeSecurity } from "./security/node-security.js";
+import { type NodeSecurity, readNodeSecurity } from "./security/inter-node-mtls.js";
 import { SettingsError, type Settings } from "./settings.js";
 
 export type ProcessConfig = NodeConfig | ZooKeeperNodeConfig;

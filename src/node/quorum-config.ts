@@ -2,9 +2,9 @@
  * The initial voters of the metadata quorum: listed in `controller.quorum.voters`, or nodes 0 to `kontiki.quorum.size`
  * - 1 at the address pattern `kontiki.quorum.address`, which contains `{id}`.
  */
-import { nodeId, type NodeId } from "../platform/base/ids.js";
-import { addressText } from "../platform/world/address.js";
-import { isLoopback, readAddress, type Address } from "./addresses.js";
+import { nodeId, type NodeId } from "../platform/base/branded-id-types.js";
+import { addressText } from "../platform/world/host-port-format.js";
+import { isLoopback, readAddress, type Address } from "./parse-addresses.js";
 import { SettingsError, type Settings } from "./settings.js";
 
 export interface Voter extends Address {

@@ -2,15 +2,15 @@
  * `kontiki quorum recover`: opens a stopped node's quorum data, located by its configuration or data directory. See
  * raft/unsafe-recovery.ts.
  */
-import { absolutePath, environment } from "../platform/host/process/process.js";
-import { IdentityError } from "../controller/raft/store/identity.js";
+import { absolutePath, environment } from "../platform/host/process/args-env-stdio.js";
+import { IdentityError } from "../controller/raft/store/meta-properties.js";
 import { addressIn, becomeOnlyVoter, readSurvivor, type Survivor } from "../controller/raft/unsafe-recovery.js";
-import type { World } from "../platform/world/world.js";
-import type { Address } from "./addresses.js";
+import type { World } from "../platform/world/side-effects-interface.js";
+import type { Address } from "./parse-addresses.js";
 import { nodeConfig } from "./config.js";
 import { loadSettings } from "./load-settings.js";
 import { SettingsError } from "./settings.js";
-import { findTakenOver } from "./takeover-record.js";
+import { findTakenOver } from "./kafka-migration-marker-file.js";
 
 export interface Where {
   /** The node's configuration files, as for `kontiki node`. */

@@ -6,9 +6,9 @@
  * This requires proof: connections to a majority of the voters are refused, or their names do not resolve. A timeout
  * proves nothing, because a majority may be running behind a network partition.
  */
-import type { Electorate } from "../controller/raft/quorum.js";
-import { dialOnce, isAbsent, majorityMayRun } from "../platform/world/dial-once.js";
-import type { World } from "../platform/world/world.js";
+import type { Electorate } from "../controller/raft/quorum-interfaces.js";
+import { dialOnce, isAbsent, majorityMayRun } from "../platform/world/tcp-port-probe.js";
+import type { World } from "../platform/world/side-effects-interface.js";
 
 /** The grace period after a restart, because pods that restart together do not come up simultaneously. */
 export const RESTART_MS = 20_000;

@@ -2,16 +2,16 @@
  * Runs a node in this process. The controller thread takes longest to start, so it is started before this thread loads
  * the rest.
  */
-import { openFilesLimit } from "../platform/host/disk/file-descriptors.js";
-import { pathBeside } from "../platform/host/process/process.js";
+import { openFilesLimit } from "../platform/host/disk/file-descriptor-budget.js";
+import { pathBeside } from "../platform/host/process/args-env-stdio.js";
 import { startThread } from "../platform/host/threads/thread.js";
 import type { LogLevel } from "../platform/host/logging/logger.js";
-import { isLoopback } from "./addresses.js";
+import { isLoopback } from "./parse-addresses.js";
 import { consoleConfig } from "./console/config.js";
 import { checkDirectories, checkVolumes, checkWritable, countLogs, fewFiles } from "./data-directory-checks.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
-import { hasRegistry } from "./schemas/setting.js";
+import { hasRegistry } from "./schemas/registry-enabled-check.js";
 import type { Settings } from "./settings.js";
 
 export async function runNode(
@@ -22,7 +22,9 @@ export async function runNode(
 ): Promise<void> {
   const config = processConfig(settings);
   const web = consoleConfig(config);
-  const registry = hasRegistry(config) ? (await import("./schemas/config.js")).registryConfig(config) : null;
+  const registry = hasRegistry(config)
+    ? (await import("./schemas/registry-listener-config.js")).registryConfig(config)
+    : null;
   checkDirectories(config);
   const beside = checkVolumes(config);
   checkWritable(config);
@@ -50,7 +52,7 @@ async function namedConfig(config: ProcessConfig, servesPublicly: boolean): Prom
   const advertised = config.listeners.map((listener) => listener.advertised.host);
   if (config.coordinator === "zookeeper") advertised.push(config.rpc.advertised.host);
   if (!advertised.includes("") && !servesPublicly) return config;
-  const { machineName } = await import("../platform/host/process/machine-name.js");
+  const { machineName } = await import("../platform/host/process/canonical-hostname.js");
   const { originOf } = await import("../platform/host/network/connection-origin.js");
   return { ...config, machineName: await machineName(), originOf };
 }

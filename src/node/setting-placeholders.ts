@@ -3,7 +3,7 @@
  * `node.id={ordinal+100}`, `advertised.listeners=EXTERNAL://b{id}.example.com:{id+31090}`. A placeholder is a name in
  * braces, with an optional number to add.
  */
-import { hostText } from "../platform/world/address.js";
+import { hostText } from "../platform/world/host-port-format.js";
 import { SettingsError } from "./settings.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,6 @@
 /** A node's settings, with Kafka's names. An invalid setting fails startup with a message that explains the fix. */
 import { nearestOf } from "../platform/base/similar-names.js";
-import { withoutUnit } from "../platform/format/amounts.js";
+import { withoutUnit } from "../platform/format/setting-values-with-units.js";
 import {
   BROKER_SETTINGS,
   isFor,
@@ -13,9 +13,14 @@ import {
 } from "../controller/metadata/broker-settings.js";
 import type { BrokerSetting, Coordinator } from "../controller/metadata/setting-layers.js";
 import { violatedConstraints, adjustedDefaults } from "../controller/metadata/setting-constraints.js";
-import { listOf, readValue } from "../controller/metadata/setting-value.js";
-import { COORDINATION, coordinatorIn, quorumBesideZooKeeper, withoutZooKeeper } from "./coordinator-settings.js";
-import { isGuarded, isPlugged, ofListener, prefixesOf } from "./setting-names.js";
+import { listOf, readValue } from "../controller/metadata/parse-setting-value.js";
+import {
+  COORDINATION,
+  coordinatorIn,
+  quorumBesideZooKeeper,
+  withoutZooKeeper,
+} from "./coordination-mode-setting-checks.js";
+import { isGuarded, isPlugged, ofListener, prefixesOf } from "./unknown-setting-classification.js";
 
 export class SettingsError extends Error {
   override readonly name = "SettingsError";

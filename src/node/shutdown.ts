@@ -9,7 +9,7 @@ import {
   type ShutdownTimeouts,
   type StopStanding,
 } from "../controller/coordination/shutdown/controlled-shutdown.js";
-import { deadline, uptimeMs } from "../platform/host/process/process.js";
+import { deadline, uptimeMs } from "../platform/host/process/args-env-stdio.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
 import type { LogFields } from "../platform/world/logger.js";
 import type { BrokerRole } from "./broker-role.js";

@@ -1,5 +1,5 @@
 /** `kontiki zookeeper`: the built-in ZooKeeper server as a process, alone or in an ensemble. */
-import { nodeId } from "../platform/base/ids.js";
+import { nodeId } from "../platform/base/branded-id-types.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import {
   absolutePath,
@@ -10,13 +10,13 @@ import {
   onStopSignal,
   onUncaughtError,
   print,
-} from "../platform/host/process/process.js";
+} from "../platform/host/process/args-env-stdio.js";
 import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
-import { makeWorld } from "../platform/host/world.js";
-import { addressText } from "../platform/world/address.js";
-import type { Carrier } from "../platform/world/rpc-carrier.js";
+import { makeWorld } from "../platform/host/create-real-world.js";
+import { addressText } from "../platform/world/host-port-format.js";
+import type { Carrier } from "../platform/world/rpc-transport-adapter.js";
 import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
-import { isLoopback } from "./addresses.js";
+import { isLoopback } from "./parse-addresses.js";
 import { OWN_ZOOKEEPER } from "./data-directory-checks.js";
 
 export interface EnsembleMember {
@@ -121,7 +121,7 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
  * address.
  */
 async function openHub({ host, quorumPort }: EnsembleMember): Promise<Carrier> {
-  const { RpcHub } = await import("../platform/host/rpc/hub.js"); // a single server needs no gRPC
+  const { RpcHub } = await import("../platform/host/rpc/stream-router.js"); // a single server needs no gRPC
 
   const listen = { host: isLoopback(host) ? host : "", port: quorumPort };
   return RpcHub.start({ listen, self: { host, port: quorumPort } });

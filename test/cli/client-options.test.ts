@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { inOurWords } from "../../src/cli/kafka-tool-compat/translate.js";
 import { makeProgram } from "../../src/cli/program.js";
-import * as process from "../../src/platform/host/process/process.js";
+import * as process from "../../src/platform/host/process/args-env-stdio.js";
 
-vi.mock("../../src/platform/host/process/process.js", async (original) => ({
+vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({
   ...(await original<typeof process>()),
   printError: vi.fn(),
   exit: vi.fn(),

@@ -1,12 +1,12 @@
 /** `kontiki topics` and `kontiki status` against a cluster in this process: words for people, data for programs. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/node/cluster.js";
-import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { clientImpact, reasonsTable, whyUnhealthy } from "../../src/tools/cluster/health.js";
+import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
+import type { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { clientImpact, reasonsTable, whyUnhealthy } from "../../src/tools/cluster/unhealthy-partition-causes.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { alterTopic, createTopic, deleteTopic, describeTopic, listTopics } from "../../src/tools/cluster/topics.js";
-import { laggingVoters, learnerNotes, type QuorumMember } from "../../src/tools/voters/members.js";
-import type { CommandResult } from "../../src/tools/common/result.js";
+import { laggingVoters, learnerNotes, type QuorumMember } from "../../src/tools/voters/voter-and-learner-status.js";
+import type { CommandResult } from "../../src/tools/common/command-result.js";
 import { portOf, withClient } from "../broker/server/client.js";
 
 let cluster: Cluster;

@@ -1,14 +1,14 @@
 /** `kontiki consume --isolation-level read_committed` shows what applications see that read so. */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { AbortedRecords } from "../../src/protocol/records/aborted-records.js";
 import { consume, textOf } from "../../src/tools/records/consume.js";
 import { readBatchHeader } from "../../src/protocol/records/batch.js";
-import { buildBatch } from "../../src/protocol/records/builder.js";
-import { buildMarker } from "../../src/protocol/records/control.js";
-import { eachRecord } from "../../src/protocol/records/record.js";
+import { buildBatch } from "../../src/protocol/records/batch-builder.js";
+import { buildMarker } from "../../src/protocol/records/control-records.js";
+import { eachRecord } from "../../src/protocol/records/record-reader.js";
 import { portOf, withClient } from "../broker/server/client.js";
 
 let cluster: Cluster;

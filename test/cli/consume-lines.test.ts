@@ -1,11 +1,11 @@
 /** The lines of `kontiki consume`, on a terminal and in a pipe, and how its group divides partitions. */
 import { expect, test } from "vitest";
 import { type LineOptions, linesFor } from "../../src/cli/command-runners/consume.js";
-import { visibleBytes } from "../../src/platform/base/terminal-text.js";
+import { visibleBytes } from "../../src/platform/base/escape-control-characters.js";
 import { parseTime, withDay } from "../../src/platform/format/times.js";
 import { assign } from "../../src/tools/records/assignors.js";
 import type { Consumed } from "../../src/tools/records/consume.js";
-import { lineFormat } from "../../src/tools/records/line-format.js";
+import { lineFormat } from "../../src/tools/records/consume-format-string.js";
 import { drawsFrom } from "../draws.js";
 
 const ACTING = "\u001b[2J\u0007\0\r\u007f\u009b\u202e\u2066";

@@ -6,20 +6,20 @@ import { Readable } from "node:stream";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { applyFile, type ApplyOptions } from "../../src/tools/apply/apply.js";
 import { alterAfterAsking, deleteAfterAsking } from "../../src/tools/apply/confirm-topic-change.js";
-import { send } from "../../src/tools/apply/requests.js";
+import { send } from "../../src/tools/apply/send-admin-requests.js";
 import { summaryOf } from "../../src/cli/command-runners/apply.js";
-import { changesTable } from "../../src/tools/apply/text.js";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../src/tools/common/input-values.js";
+import { changesTable } from "../../src/tools/apply/format-planned-changes.js";
+import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { addresses } from "../../src/tools/common/parse-option-values.js";
 import { confirmationOnTerminal } from "../../src/cli/output/confirm.js";
 import { loadClusterFile } from "../../src/tools/cluster-file/load.js";
-import { type Change, sameButForCase } from "../../src/tools/cluster-file/plan.js";
-import { standardInput } from "../../src/platform/host/terminal/standard-input.js";
+import { type Change, sameButForCase } from "../../src/tools/cluster-file/plan-cluster-changes.js";
+import { standardInput } from "../../src/platform/host/terminal/stdin-type-detection.js";
 import { startTestCluster, type TestCluster } from "../../src/testing.js";
 import { clientWorld } from "../broker/server/client.js";
 import { commandIn, typed } from "../tools/backup/shell.js";
 
-vi.mock("../../src/platform/host/terminal/standard-input.js");
+vi.mock("../../src/platform/host/terminal/stdin-type-detection.js");
 
 const world = clientWorld();
 let kafka: TestCluster;

@@ -1,16 +1,16 @@
 /** What `kontiki dev` does and says when one of its processes ends by itself. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { DevProcesses } from "../../src/cli/dev/processes.js";
-import { STABLE_MS } from "../../src/cli/dev/restarts.js";
+import { DevProcesses } from "../../src/cli/dev/process-supervisor.js";
+import { STABLE_MS } from "../../src/cli/dev/process-restart-policy.js";
 import type { Child } from "../../src/platform/host/process/child.js";
-import { NodeEvents } from "../../src/platform/host/process/node-events.js";
-import type * as process from "../../src/platform/host/process/process.js";
+import { NodeEvents } from "../../src/platform/host/process/node-log-summarizer.js";
+import type * as process from "../../src/platform/host/process/args-env-stdio.js";
 
 const { printed, children } = vi.hoisted(() => ({
   printed: [] as string[],
   children: [] as { signals: string[]; ready(): void; end(how: NodeJS.Signals | number): void }[],
 }));
-vi.mock("../../src/platform/host/process/process.js", async (original) => ({
+vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({
   ...(await original<typeof process>()),
   print: (text: string) => void printed.push(text.trimEnd()),
   pause: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),

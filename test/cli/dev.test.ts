@@ -4,12 +4,12 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { Coordinator } from "../../src/node/coordinator-settings.js";
-import { readyText, runDev } from "../../src/cli/dev/dev.js";
-import { httpPorts } from "../../src/cli/dev/ports.js";
-import { exportLine } from "../../src/platform/host/process/process.js";
-import { bootstrapOption } from "../../src/cli/command-line.js";
-import { lockFile } from "../../src/platform/host/disk/lock.js";
+import type { Coordinator } from "../../src/node/coordination-mode-setting-checks.js";
+import { readyText, runDev } from "../../src/cli/dev/run-local-cluster.js";
+import { httpPorts } from "../../src/cli/dev/reserved-node-ports.js";
+import { exportLine } from "../../src/platform/host/process/args-env-stdio.js";
+import { bootstrapOption } from "../../src/cli/shared-command-helpers.js";
+import { lockFile } from "../../src/platform/host/disk/exclusive-file-lock.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 
 const data = mkdtempSync(join(tmpdir(), "kontiki-dev-"));

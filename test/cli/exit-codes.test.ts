@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import type * as process from "../../src/platform/host/process/process.js";
+import type * as process from "../../src/platform/host/process/args-env-stdio.js";
 import { checkCommand } from "../../src/cli/commands/check.js";
 import { statusCommand } from "../../src/cli/commands/status.js";
 import { topicsCommands } from "../../src/cli/commands/topics.js";
-import { Command, USAGE } from "../../src/cli/command-line.js";
+import { Command, USAGE } from "../../src/cli/shared-command-helpers.js";
 
-vi.mock("../../src/platform/host/process/process.js", async (original) => ({
+vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({
   ...(await original<typeof process>()),
   printError: vi.fn(),
   exit: (code: number) => {

@@ -4,9 +4,9 @@ import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
 import { LiveLine } from "../../src/cli/output/progress-line.js";
-import { quoted } from "../../src/platform/format/shell.js";
-import { forPeople, rememberUntrusted } from "../../src/platform/host/untrusted-text.js";
-import { NodeEvents } from "../../src/platform/host/process/node-events.js";
+import { quoted } from "../../src/platform/format/shell-quoting.js";
+import { forPeople, rememberUntrusted } from "../../src/platform/host/output-injection-guard.js";
+import { NodeEvents } from "../../src/platform/host/process/node-log-summarizer.js";
 import { startTestCluster } from "../../src/testing.js";
 import { typed } from "../tools/backup/shell.js";
 

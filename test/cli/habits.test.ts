@@ -2,8 +2,8 @@
 import { Command as Parser } from "commander";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command } from "../../src/cli/command-line.js";
-import { ACTIONS, OPTIONS } from "../../src/cli/kafka-tool-compat/options.js";
+import type { Command } from "../../src/cli/shared-command-helpers.js";
+import { ACTIONS, OPTIONS } from "../../src/cli/kafka-tool-compat/option-translation-table.js";
 import { inOurWords } from "../../src/cli/kafka-tool-compat/translate.js";
 import { makeProgram } from "../../src/cli/program.js";
 

@@ -1,8 +1,8 @@
 /** What `npm start` does with options that were meant for the cluster: npm keeps those before `--`, and a note explains it. */
-import { Command } from "../../src/cli/command-line.js";
+import { Command } from "../../src/cli/shared-command-helpers.js";
 import { expect, test } from "vitest";
 import { devCommand } from "../../src/cli/commands/dev.js";
-import { intendedCommand } from "../../src/cli/dev/npm-start.js";
+import { intendedCommand } from "../../src/cli/dev/npm-swallowed-options.js";
 
 const program = new Command();
 devCommand(program);

@@ -3,20 +3,23 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
 import { addAcls } from "../../src/tools/access/acls.js";
 import { listQuotas } from "../../src/tools/access/quotas.js";
 import { rulesOf } from "../../src/tools/access/acl-options.js";
 import { deleteUser, listUsers, setPassword } from "../../src/tools/access/users.js";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
 import { check } from "../../src/tools/cluster/check-connectivity.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { createTopic, listTopics } from "../../src/tools/cluster/topics.js";
 import { previewDeleteUser } from "../../src/tools/console-views/access/users.js";
 import { abortHanging } from "../../src/tools/transactions/abort.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
-import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../src/protocol/wire/internal/give-up-partition.js";
+import {
+  GiveUpPartitionRequest,
+  GiveUpPartitionResponse,
+} from "../../src/protocol/wire/internal/force-partition-recovery-api.js";
 import { clientWorld } from "../broker/server/client.js";
 import { commandWording } from "../../src/cli/connect/error-messages.js";
 

@@ -3,7 +3,7 @@ import { mkdtemp, mkdir, rm, writeFile, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startCluster } from "../../src/node/cluster.js";
+import { startCluster } from "../../src/node/in-process-cluster.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { withClient } from "../broker/server/client.js";

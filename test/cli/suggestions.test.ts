@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { aimSuggestions } from "../../src/cli/output/suggestions.js";
+import { aimSuggestions } from "../../src/cli/output/suggested-command-bootstrap-flag.js";
 import { makeProgram } from "../../src/cli/program.js";
 
 const program = makeProgram();

@@ -1,12 +1,12 @@
 /** No option is dropped in silence beside another one. */
-import { Command } from "../../src/cli/command-line.js";
+import { Command } from "../../src/cli/shared-command-helpers.js";
 import { afterEach, expect, test, vi } from "vitest";
-import * as process from "../../src/platform/host/process/process.js";
+import * as process from "../../src/platform/host/process/args-env-stdio.js";
 import { quotasCommands } from "../../src/cli/commands/quotas.js";
 import { scaleCommand } from "../../src/cli/commands/scale.js";
 import { stopCommand } from "../../src/cli/commands/stop.js";
 
-vi.mock("../../src/platform/host/process/process.js", async (original) => ({
+vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({
   ...(await original<typeof process>()),
   printError: vi.fn(),
 }));

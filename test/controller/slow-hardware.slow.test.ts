@@ -1,10 +1,14 @@
 /** The controller on slow disks and links, and on suspended machines: default settings, in virtual time. */
 import { expect, onTestFinished, test } from "vitest";
-import type { NewTopic } from "../../src/controller/coordination/admin.js";
-import { nodeId } from "../../src/platform/base/ids.js";
+import type { NewTopic } from "../../src/controller/coordination/admin-command-types.js";
+import { nodeId } from "../../src/platform/base/branded-id-types.js";
 import { SimNode } from "../../src/testing/simulator/cluster/node.js";
-import { activeController, controllerAmong, controllerViews } from "../../src/testing/simulator/active-controller.js";
-import { unhealthyReason } from "../../src/testing/simulator/health.js";
+import {
+  activeController,
+  controllerAmong,
+  controllerViews,
+} from "../../src/testing/simulator/find-active-controller.js";
+import { unhealthyReason } from "../../src/testing/simulator/cluster-health-checks.js";
 import { LiveCluster } from "../node/live-cluster.js";
 
 const VOTERS = ["n1", "n2", "n3"];

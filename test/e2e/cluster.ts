@@ -3,7 +3,7 @@ import { execFile, spawn, type ChildProcess, type ChildProcessWithoutNullStreams
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Coordinator } from "../../src/node/coordinator-settings.js";
+import type { Coordinator } from "../../src/node/coordination-mode-setting-checks.js";
 import { nodeSettings, OWN_TICK_MS } from "../../src/node/dev-settings.js";
 import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
 import { until } from "../wait.mjs";

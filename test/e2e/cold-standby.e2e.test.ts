@@ -11,7 +11,7 @@ import {
   configurations,
   PROFILES,
   withoutOneThing,
-} from "../../src/testing/lab/compare/configurations.js";
+} from "../../src/testing/lab/compare/benchmarked-configurations.js";
 import { until } from "./cluster.js";
 
 const SCRIPT = join(__dirname, "../../dist/testing/lab/nodes/metadata-process.js");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { procFile } from "../../src/platform/host/process/signals.js";
-import type { Results } from "../../src/testing/lab/compare/results.js";
+import type { Results } from "../../src/testing/lab/compare/benchmark-result-types.js";
 import { launchKontiki } from "../launch.mjs";
 import { until } from "./cluster.js";
 

@@ -2,9 +2,9 @@
 import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../src/tools/access/acls.js";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../src/tools/common/input-values.js";
-import { makeClientWorld } from "../../src/platform/host/client-world.js";
+import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { addresses } from "../../src/tools/common/parse-option-values.js";
+import { makeClientWorld } from "../../src/platform/host/client-library-runtime.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../src/protocol/wire/messages/19-create-topics.js";
 import type { Acl } from "../../src/protocol/security/acl/acl.js";

@@ -1,6 +1,6 @@
 /** `kontiki explain` tells a frozen process from a killed one. */
 import { expect, onTestFinished, test } from "vitest";
-import type { Explanation } from "../../src/protocol/reports/explanation.js";
+import type { Explanation } from "../../src/protocol/reports/diagnosis-types.js";
 import { ProcessCluster } from "./cluster.js";
 
 test("a node gets SIGSTOP, and then SIGKILL", async () => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { applyFile } from "../../src/tools/apply/apply.js";
-import { describeGroup } from "../../src/tools/groups/show.js";
+import { describeGroup } from "../../src/tools/groups/list-and-describe.js";
 import { loadClusterFile } from "../../src/tools/cluster-file/load.js";
 import { withClient } from "../broker/server/client.js";
 import { jobs, numbers, put, QUICK } from "../client/queue/stage.js";

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { addressText } from "../../src/platform/world/address.js";
+import { addressText } from "../../src/platform/world/host-port-format.js";
 import { until } from "../e2e/cluster.js";
 import { lacksMachines, Machines } from "./machines.js";
 

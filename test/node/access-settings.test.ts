@@ -1,6 +1,6 @@
 /** The authorizer's settings, which take effect or stop the start. */
 import { expect, test } from "vitest";
-import { accessConfig } from "../../src/node/security/access-settings.js";
+import { accessConfig } from "../../src/node/security/authorizer-settings.js";
 import { readSettings } from "../../src/node/settings.js";
 
 const STANDARD = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";

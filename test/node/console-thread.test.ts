@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import type { ApiCall, ApiSettings, LogLine } from "../../src/node/console/api-call.js";
-import { ApiThread, type ThreadOptions } from "../../src/node/console/api-thread.js";
+import type { ApiCall, ApiSettings, LogLine } from "../../src/node/console/worker-message-types.js";
+import { ApiThread, type ThreadOptions } from "../../src/node/console/worker-thread-manager.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-thread-"));
 afterAll(() => rmSync(folder, { recursive: true }));

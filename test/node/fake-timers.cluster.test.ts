@@ -1,6 +1,6 @@
 import { Kafka, logLevel } from "kafkajs";
 import { expect, test, vi } from "vitest";
-import { startCluster } from "../../src/node/cluster.js";
+import { startCluster } from "../../src/node/in-process-cluster.js";
 
 test("a cluster goes on while a test in its process lets hours pass by fake timers", async () => {
   const cluster = await startCluster();

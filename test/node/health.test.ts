@@ -1,8 +1,8 @@
 /** What a node says of itself while it starts, recovers, catches up, and when one of its threads is stuck. */
 import { afterEach, describe, expect, test } from "vitest";
-import { CatchingUp } from "../../src/node/isr-catch-up.js";
-import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/http-routes.js";
-import { nodeId } from "../../src/platform/base/ids.js";
+import { CatchingUp } from "../../src/node/startup-isr-readiness.js";
+import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/health-and-metrics-routes.js";
+import { nodeId } from "../../src/platform/base/branded-id-types.js";
 import { decideReassignments } from "../../src/controller/coordination/decide/reassign.js";
 import { decideCreateTopics } from "../../src/controller/coordination/decide/topics.js";
 import { outOfSyncReplicas } from "../../src/controller/metadata/out-of-sync-replicas.js";

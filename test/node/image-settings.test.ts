@@ -8,12 +8,12 @@ import { parse } from "yaml";
 import { addBitnamiStores } from "../../src/node/container-image/bitnami.js";
 import { imageSettings } from "../../src/node/container-image/image-settings.js";
 import { processConfig } from "../../src/node/process-config.js";
-import { readScramUser } from "../../src/cli/image/start-scripts.js";
-import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
-import { containerBroker } from "../../src/cli/connect/container-broker.js";
+import { readScramUser } from "../../src/cli/image/start-script-emulation.js";
+import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/kafka-script-argument-parser.js";
+import { containerBroker } from "../../src/cli/connect/container-default-broker.js";
 import { checkWritable } from "../../src/node/data-directory-checks.js";
-import type { ShellOutput } from "../../src/platform/host/process/shell-output.js";
-import { exists } from "../../src/platform/host/process/container.js";
+import type { ShellOutput } from "../../src/platform/host/process/run-shell-command.js";
+import { exists } from "../../src/platform/host/process/container-file-helpers.js";
 import { defaultReplicationFactor } from "../../src/controller/metadata/default-replication-factor.js";
 
 const ROOT = join(__dirname, "../..");

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import { userAlterations } from "../../src/node/container-image/initial-users.js";
-import type { SecurityAlteration } from "../../src/controller/coordination/admin.js";
+import type { SecurityAlteration } from "../../src/controller/coordination/admin-command-types.js";
 import { decideSecurity } from "../../src/controller/coordination/decide/security.js";
-import { ClusterImage } from "../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../src/controller/metadata/replay.js";
 import { SCRAM_MECHANISMS } from "../../src/protocol/security/scram.js";
 

@@ -1,8 +1,8 @@
 /** Nodes 1 to n in simulated time, for tests that ask a whole cluster something. */
-import type { NodeId } from "../../src/platform/base/ids.js";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import type { MetadataImage } from "../../src/controller/metadata/image.js";
-import { initCodecs } from "../../src/protocol/records/codecs.js";
+import type { NodeId } from "../../src/platform/base/branded-id-types.js";
+import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import type { MetadataImage } from "../../src/controller/metadata/image-interfaces.js";
+import { initCodecs } from "../../src/protocol/records/compression-codecs.js";
 import type { MachineOptions } from "../../src/testing/sim-host/machine.js";
 import { SimCluster } from "../../src/testing/simulator/cluster/cluster.js";
 import { BROKER_PORT } from "../../src/testing/simulator/cluster/node.js";

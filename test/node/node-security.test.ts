@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { nodeConfig } from "../../src/node/config.js";
 import { processConfig } from "../../src/node/process-config.js";
-import type { NodeSecurity } from "../../src/node/security/node-security.js";
+import type { NodeSecurity } from "../../src/node/security/inter-node-mtls.js";
 import { readSettings } from "../../src/node/settings.js";
 import { Authority } from "../protocol/security/certificates.js";
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { nodeId } from "../../src/platform/base/ids.js";
+import { nodeId } from "../../src/platform/base/branded-id-types.js";
 import { nodeConfig } from "../../src/node/config.js";
 import { checkSettings, loadSettings } from "../../src/node/load-settings.js";
 

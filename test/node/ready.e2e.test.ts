@@ -2,17 +2,17 @@
 import { afterAll, expect, test } from "vitest";
 import { startBroker, type BrokerRole } from "../../src/node/broker-role.js";
 import { nodeConfig } from "../../src/node/config.js";
-import { quorumCoordination } from "../../src/node/quorum-coordination.js";
+import { quorumCoordination } from "../../src/node/raft-mode-broker-session.js";
 import { startController, type ControllerRole } from "../../src/node/controller-role.js";
 import { nodeSettings } from "../../src/node/dev-settings.js";
-import { whatIsMissing } from "../../src/node/http-routes.js";
+import { whatIsMissing } from "../../src/node/health-and-metrics-routes.js";
 import { readSettings } from "../../src/node/settings.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { openLog } from "../../src/platform/host/logging/logger.js";
 import { NameResolver } from "../../src/platform/host/network/name-resolver.js";
-import { RpcHub } from "../../src/platform/host/rpc/hub.js";
-import { makeTemporaryDirectory, removeDirectory } from "../../src/platform/host/disk/temporary.js";
-import { makeWorld } from "../../src/platform/host/world.js";
+import { RpcHub } from "../../src/platform/host/rpc/stream-router.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../src/platform/host/disk/temporary-directories.js";
+import { makeWorld } from "../../src/platform/host/create-real-world.js";
 import { until } from "../e2e/cluster.js";
 
 const LEADERLESS = "the metadata quorum has no leader: 2 of 3 voters are needed";

@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { alterUserScramCredentials } from "../../src/client/admin/users.js";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { type Cluster, startCluster } from "../../src/node/cluster.js";
-import { LIMITS } from "../../src/node/schemas/serve.js";
-import { makeClientWorld } from "../../src/platform/host/client-world.js";
+import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { type Cluster, startCluster } from "../../src/node/in-process-cluster.js";
+import { LIMITS } from "../../src/node/schemas/registry-http-server.js";
+import { makeClientWorld } from "../../src/platform/host/client-library-runtime.js";
 import { addAcls } from "../../src/tools/access/acls.js";
 import { deleteUser } from "../../src/tools/access/users.js";
-import { addresses } from "../../src/tools/common/input-values.js";
+import { addresses } from "../../src/tools/common/parse-option-values.js";
 import { publicJwk, signedToken, type Signer } from "../protocol/security/sasl/tokens.js";
 import { ask, type Options, refused, register, subjectsOf } from "./registry-calls.js";
 

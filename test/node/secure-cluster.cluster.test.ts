@@ -1,7 +1,7 @@
 /** Clusters whose brokers reach each other by a listener that wants clients to prove themselves, with rules of access on. */
 import { Kafka, logLevel, Partitioners, type SASLOptions } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
 
 const ADMIN: SASLOptions = { mechanism: "plain", username: "admin", password: "admin's own" };
 

@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 import { nodeConfig } from "../../src/node/config.js";
 import { readProperties } from "../../src/node/properties.js";
 import { readSettings, type Settings } from "../../src/node/settings.js";
-import { decodeText } from "../../src/platform/base/text-file.js";
+import { decodeText } from "../../src/platform/base/detect-text-encoding.js";
 import { BROKER_SETTINGS } from "../../src/controller/metadata/broker-settings.js";
-import { listOf, readValue, type ValueRule } from "../../src/controller/metadata/setting-value.js";
+import { listOf, readValue, type ValueRule } from "../../src/controller/metadata/parse-setting-value.js";
 import { TOPIC_SETTINGS } from "../../src/controller/metadata/topic-settings.js";
 import { goldenLines } from "../golden.js";
 

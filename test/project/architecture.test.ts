@@ -27,11 +27,11 @@ import { source, type Source } from "./architecture/source.js";
 
 /** Where each outside package is imported: one file, or one for each folder that may not see the other. */
 const HOMES: { readonly [name: string]: readonly string[] } = {
-  "@grpc/grpc-js": ["src/platform/host/rpc/grpc.ts", "src/platform/host/rpc/grpc-port.ts"],
+  "@grpc/grpc-js": ["src/platform/host/rpc/grpc-client.ts", "src/platform/host/rpc/grpc-server.ts"],
   pino: ["src/platform/host/logging/logger.ts"],
   "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
-  koffi: ["src/platform/host/system-library.ts"],
-  commander: ["src/cli/command-line.ts"],
+  koffi: ["src/platform/host/libc-loader.ts"],
+  commander: ["src/cli/shared-command-helpers.ts"],
   ajv: ["src/protocol/schemas/json/meta-schema.ts"],
   msgpackr: [
     "src/controller/metadata/records.ts",
@@ -118,12 +118,12 @@ describe("the rules themselves", () => {
 
   test.each([
     ["src/platform/base/a.ts", 'import { x } from "../world/clock.js";'],
-    ["src/controller/raft/core/a.ts", 'import type { x } from "../../metadata/image.js";'],
+    ["src/controller/raft/core/a.ts", 'import type { x } from "../../metadata/image-interfaces.js";'],
     ["src/broker/log/a.ts", 'export { x } from "../replication/request-types.js";'],
     ["src/broker/server/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
     ["src/controller/metadata/a.ts", 'type X = import("../quorum/decide.js").X;'],
     ["src/node/a.ts", 'import { main } from "../main.js";'],
-    ["src/console/server/a.ts", 'import { x } from "../../cli/options.js";'],
+    ["src/console/server/a.ts", 'import { x } from "../../cli/option-value-parsers.js";'],
     ["src/elsewhere/a.ts", 'import { x } from "../platform/base/assert.js";'],
   ])("see an import that points outward: %s, %s", (where, text) =>
     expect(checkDirections(one(text, where))).toHaveLength(1),
@@ -232,7 +232,7 @@ describe("the rules themselves", () => {
       checkModuleState(one(text, SIM_OUTSIDE)),
     ]).toEqual([[], [], []]);
     for (const check of [checkModules, checkGlobals, checkModuleState])
-      expect(check(one(text, "src/testing/sim-host/disk.ts"))).toHaveLength(1);
+      expect(check(one(text, "src/testing/sim-host/process-disk-api.ts"))).toHaveLength(1);
   });
 
   test.each([
@@ -341,7 +341,7 @@ describe("the rules themselves", () => {
   });
 
   test("see a tool that prints", () => {
-    const text = 'import { environment, printError } from "../../platform/host/process/process.js";';
+    const text = 'import { environment, printError } from "../../platform/host/process/args-env-stdio.js";';
     expect(checkSilence(one(text, "src/tools/backup/a.ts"))).toHaveLength(1);
     expect(checkSilence(one(text, "src/cli/command-runners/a.ts"))).toEqual([]);
   });

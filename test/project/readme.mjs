@@ -460,7 +460,7 @@ async function main() {
     if (!cluster.output.includes("leaders moved")) throw new Error(`nodes left at once: ${cluster.output.slice(-500)}`);
   });
   await check("npm start again: nothing to install, a changed source is built, and the data is there", async () => {
-    const source = join(clone, "src/cli/dev/dev.ts");
+    const source = join(clone, "src/cli/dev/run-local-cluster.ts");
     const before = readFileSync(source, "utf8");
     writeFileSync(source, before.replace("Ctrl-C stops it.", "Ctrl-C stops it. Changed."));
     const again = launch(command);

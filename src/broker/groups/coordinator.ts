@@ -1,39 +1,46 @@
 /**
  * The group coordinator, and the entry point of `groups/`. It takes requests as plain data, which the broker's API
  * handlers translate from and to Kafka's protocol. Each request goes to its group's shard (one partition of
- * `__consumer_offsets`), and `shards/runtime.ts` determines when the response may be sent.
+ * `__consumer_offsets`), and `shards/coordinator-runtime.ts` determines when the response may be sent.
  *
- *   group-shard.ts   the groups of one partition, and the logic for all group types: offsets, expiry, deletion
+ *   offsets-partition-coordinator.ts   the groups of one partition, and the logic for all group types: offsets, expiry,
+ *   deletion
  *   classic/         the state machine for classic groups, and a driver that performs its effects
  *   consumer/        consumer groups (KIP-848), explained in consumer/group.ts
  *   share/           share groups (KIP-932)
  *   streams/         streams groups (KIP-1071)
  *   modern/          common code of consumer, share and streams groups, and the interface for new types
  *   history/         past rebalances with their causes, and recent member activity
- *   any-group.ts         operations on a group of any type
+ *   any-group-type-helpers.ts         operations on a group of any type
  *   group-store.ts   the persistent state of groups, in the format of group-records.ts
  *
  * A result is either one error code, or one code per item in request order. Request buffers are borrowed, so any
  * retained bytes are copied.
  */
-import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
+import { boundedDelayMs } from "../../platform/base/clamp-timer-delay.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
-import { InternalTopicCreation } from "../shards/internal-topic.js";
-import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/runtime.js";
-import type { World } from "../../platform/world/world.js";
-import { COMMITTED_OFFSETS } from "../../platform/base/wire-phrases.js";
+import { InternalTopicCreation } from "../shards/internal-topic-creation.js";
+import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/coordinator-runtime.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import { COMMITTED_OFFSETS } from "../../platform/base/stable-error-message-phrases.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoiningMember } from "./classic/join.js";
 import type { SyncingMember } from "./classic/sync.js";
-import { planCommit, verificationError, type CommitOptions, type CommitPlan, type OffsetToCommit } from "./commit.js";
+import {
+  planCommit,
+  verificationError,
+  type CommitOptions,
+  type CommitPlan,
+  type OffsetToCommit,
+} from "./offset-commit-validation.js";
 import type { ConsumerGroupDescription } from "./consumer/describe.js";
 import type { HeartbeatResponse } from "./consumer/heartbeat.js";
-import { serveHeartbeat, type ConsumerHeartbeat } from "./consumer/service.js";
-import { changedTopics } from "./consumer/topics.js";
+import { serveHeartbeat, type ConsumerHeartbeat } from "./consumer/heartbeat-request-routing.js";
+import { changedTopics } from "./consumer/subscribed-topics.js";
 import {
   describeGroup,
   listGroups,
@@ -44,24 +51,24 @@ import {
   type GroupSummary,
   type ListedGroup,
 } from "./describe.js";
-import { expirePeriodically } from "./expiry.js";
-import { GroupCoordinatorShard } from "./group-shard.js";
+import { expirePeriodically } from "./offset-expiration.js";
+import { GroupCoordinatorShard } from "./offsets-partition-coordinator.js";
 import { BATCH_MAX_BYTES } from "./group-store.js";
 import { describeHistory, type HistoryDescription } from "./history/describe.js";
-import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/history.js";
-import type { Sender } from "./history/rebalance-watcher.js";
-import { checkFetch } from "./any-group.js";
+import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/rebalance-history.js";
+import type { Sender } from "./history/rebalance-recorder.js";
+import { checkFetch } from "./any-group-type-helpers.js";
 import type { Caller, Client, MemberName } from "./member.js";
-import type { GroupSettings } from "./modern/driver.js";
-import { OffsetRecords } from "./offset-records.js";
+import type { GroupSettings } from "./server-assigned/group-driver-interface.js";
+import { OffsetRecords } from "./offset-record-parser.js";
 import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
-import type { Postponement } from "./postpone-deadlines.js";
-import { Movements } from "./commit-progress.js";
+import type { Postponement } from "./clock-skip-member-deadlines.js";
+import { Movements } from "./committed-offset-history.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
-import { ShareGroupService, type ShareParts } from "./share/service.js";
-import { ownCopy } from "./sized-map.js";
-import { StreamsGroupService } from "./streams/service.js";
+import { ShareGroupService, type ShareParts } from "./share/group-coordinator-api.js";
+import { ownCopy } from "./heap-size-estimates.js";
+import { StreamsGroupService } from "./streams/group-coordinator-api.js";
 
 const LOAD_BYTES = 1024 * 1024;
 /** A classic group is one record with all its members and their assignments: ten thousand take some 2 MiB. */

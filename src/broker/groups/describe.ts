@@ -1,12 +1,12 @@
 /** Groups for DescribeGroups, ListGroups and metrics. */
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import { NO_BYTES } from "./classic/group.js";
 import type { GroupEntry, GroupStore } from "./group-store.js";
-import { summaryOf, type AnyGroup } from "./any-group.js";
+import { summaryOf, type AnyGroup } from "./any-group-type-helpers.js";
 import type { Client, MemberName } from "./member.js";
 import { eachOffset, type TopicPartition } from "./offsets.js";
-import type { Progress } from "./commit-progress.js";
-import { uncommittedPartitions } from "./uncommitted-partitions.js";
+import type { Progress } from "./committed-offset-history.js";
+import { uncommittedPartitions } from "./partitions-without-committed-offsets.js";
 
 export interface GroupDescription {
   readonly state: string;

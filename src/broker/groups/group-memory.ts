@@ -1,10 +1,10 @@
 /**
- * Tracks the memory of one partition's groups, and decides whether a group may grow. See shards/memory.ts for the
- * limits.
+ * Tracks the memory of one partition's groups, and decides whether a group may grow. See
+ * shards/coordinator-memory-accounting.ts for the limits.
  */
-import type { MemoryClient } from "../../platform/world/memory.js";
-import { stringBytes, type ShardMemory } from "../shards/memory.js";
-import { groupBytes, type AnyGroup } from "./any-group.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
+import { stringBytes, type ShardMemory } from "../shards/coordinator-memory-accounting.js";
+import { groupBytes, type AnyGroup } from "./any-group-type-helpers.js";
 import type { OffsetBook } from "./offsets.js";
 
 /** The size of a group entry without offsets or history. */

@@ -1,11 +1,11 @@
 /**
  * The records of `__consumer_offsets`: committed offsets, and classic groups. They are written as by Kafka 4.3: offsets
  * as value version 4 (1 where an old client sets an expiry), groups as version 3. Every older version is read. Layouts
- * are declared in protocol/internal/; offsets are parsed by hand, in offset-records.ts.
+ * are declared in protocol/internal/; offsets are parsed by hand, in offset-record-parser.ts.
  */
-import { NO_UUID } from "../../platform/base/ids.js";
-import { GroupMetadataKey, GroupMetadataValue } from "../../protocol/wire/internal/group-metadata.js";
-import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
+import { NO_UUID } from "../../platform/base/branded-id-types.js";
+import { GroupMetadataKey, GroupMetadataValue } from "../../protocol/wire/internal/classic-group-records.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit-records.js";
 import {
   decodeKey,
   decodeVersioned,
@@ -15,13 +15,13 @@ import {
   OFFSET_COMMIT_KEY,
   prefixOf,
 } from "../../protocol/wire/internal/version-prefix.js";
-import type { CoordinatorRecord } from "../shards/shard.js";
+import type { CoordinatorRecord } from "../shards/coordinator-state-machine-interfaces.js";
 import { NO_RECORD, type StoredGroup } from "./classic/group.js";
-import type { KeyedChange } from "./modern/group-type.js";
-import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./modern/group-types.js";
-import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-records.js";
+import type { KeyedChange } from "./server-assigned/group-type-interface.js";
+import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./server-assigned/group-type-registry.js";
+import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-record-parser.js";
 import type { Committed } from "./offsets.js";
-import { ownCopy } from "./sized-map.js";
+import { ownCopy } from "./heap-size-estimates.js";
 
 export type OffsetValue = Omit<Committed, "at">;
 

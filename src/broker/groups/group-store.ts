@@ -4,27 +4,27 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { ProtocolError } from "../../protocol/wire/schema.js";
-import { ShardMemory } from "../shards/memory.js";
-import { PendingReplies, type Reply } from "../shards/pending-replies.js";
+import { ProtocolError } from "../../protocol/wire/message-declaration-dsl.js";
+import { ShardMemory } from "../shards/coordinator-memory-accounting.js";
+import { PendingReplies, type Reply } from "../shards/replies-awaiting-commit.js";
 import type {
   CoordinatorLog,
   CoordinatorRecord,
   CoordinatorWrite,
   StoredRecord,
   WritingTransaction,
-} from "../shards/shard.js";
-import type { World } from "../../platform/world/world.js";
+} from "../shards/coordinator-state-machine-interfaces.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";
 import { GroupMemory, type Accounted } from "./group-memory.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
-import type { GroupHistory } from "./history/history.js";
-import { isVacant, tombstonesOf, type AnyGroup } from "./any-group.js";
+import type { GroupHistory } from "./history/rebalance-history.js";
+import { isVacant, tombstonesOf, type AnyGroup } from "./any-group-type-helpers.js";
 import type { Written } from "./member.js";
-import type { KeyedChange } from "./modern/group-type.js";
-import { MODERN_KINDS, type ModernKindName } from "./modern/group-types.js";
-import { OffsetRecords } from "./offset-records.js";
+import type { KeyedChange } from "./server-assigned/group-type-interface.js";
+import { MODERN_KINDS, type ModernKindName } from "./server-assigned/group-type-registry.js";
+import { OffsetRecords } from "./offset-record-parser.js";
 import {
   committed,
   endTransaction,
@@ -39,7 +39,7 @@ import {
   type OffsetBook,
   type TopicPartition,
 } from "./offsets.js";
-import { Movements, noteCommit, noteTransaction, type Progress } from "./commit-progress.js";
+import { Movements, noteCommit, noteTransaction, type Progress } from "./committed-offset-history.js";
 
 export interface GroupEntry extends Accounted {
   group: AnyGroup;
@@ -48,7 +48,7 @@ export interface GroupEntry extends Accounted {
   queuedOffsets: number;
   end: number; // The offset after the last group metadata record that this coordinator appended.
   history: GroupHistory | null; // Null until the first request from a member.
-  topicDeletions: number; // The number of topic deletions applied to this group (deleted-topics.ts).
+  topicDeletions: number; // The number of topic deletions applied to this group (deleted-topic-offset-cleanup.ts).
   progress: Progress | undefined; // Undefined until the group's first commit on this coordinator.
 }
 

@@ -1,6 +1,6 @@
 /** Members of groups of any kind, and their pending requests. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { MemoryClient } from "../../platform/world/memory.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
 
 /** The id of a pending request, which the driver maps to its reply callback. */
 export type Waiter = number;

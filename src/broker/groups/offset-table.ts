@@ -6,9 +6,9 @@
  * whether the offset has a topic id, leader epoch), the offset, and the commit time. An offset that needs more, such as
  * one with metadata, is also kept as an object.
  */
-import type { Uuid } from "../../platform/base/ids.js";
-import { stringBytes } from "../shards/memory.js";
-import { SizedMap } from "./sized-map.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { stringBytes } from "../shards/coordinator-memory-accounting.js";
+import { SizedMap } from "./heap-size-estimates.js";
 
 export interface Committed {
   readonly offset: bigint;

@@ -2,7 +2,7 @@
  * The committed offsets of one group. Each commit remembers the log offset of its record, because a transactional
  * commit takes effect only at its marker, and must not overwrite a later commit.
  */
-import { stringBytes } from "../shards/memory.js";
+import { stringBytes } from "../shards/coordinator-memory-accounting.js";
 import {
   fitsRow,
   objectBytes,
@@ -13,7 +13,7 @@ import {
   TABLE_BYTES,
   type Committed,
 } from "./offset-table.js";
-import { MAP_BYTES, MAP_ENTRY_BYTES } from "./sized-map.js";
+import { MAP_BYTES, MAP_ENTRY_BYTES } from "./heap-size-estimates.js";
 
 export type { Committed };
 

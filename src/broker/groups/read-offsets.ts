@@ -1,6 +1,6 @@
 /** OffsetFetch: reads committed offsets. */
-import type { Uuid } from "../../platform/base/ids.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { GroupStore } from "./group-store.js";
 

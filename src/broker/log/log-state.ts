@@ -11,19 +11,19 @@
 import { assert, InvariantError } from "../../platform/base/assert.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
 import { DiskFault } from "../../platform/world/disk.js";
-import type { CompactedMark } from "./compact/compacted-mark.js";
+import type { CompactedMark } from "./compact/compacted-offset-checkpoint.js";
 import type { PooledFile } from "./files/file-pool.js";
 import type { CorruptRange } from "./recover/corrupt-range.js";
 import type { LeaderEpochCache } from "./leader-epoch-cache.js";
 import { LogError, type LogSettings, type RecoveryReport } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
-import { readMarker, type Marker } from "./producers/transactions.js";
+import { readMarker, type Marker } from "./producers/aborted-transaction-index-format.js";
 import type { Producers } from "./producers/producer-state.js";
-import { RecentBatches } from "./read/recent-batches.js";
+import { RecentBatches } from "./read/recent-batch-position-cache.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { Segment } from "./segment.js";
-import { RecentWrites } from "./read/recent-writes.js";
-import { StaleSearch, type Search } from "./read/search-runner.js";
+import { RecentWrites } from "./read/page-cache-residency-estimate.js";
+import { StaleSearch, type Search } from "./read/sync-or-async-search.js";
 import { ReadPositionCache } from "./read/read-position-cache.js";
 
 /** The state that recovery found in a partition directory. */

@@ -20,7 +20,7 @@
  * These components share one `LogState`. No call fails because the disk is full: batches stay queued, and truncations
  * wait (log-task-queue.ts).
  */
-import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/ids.js";
+import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/branded-id-types.js";
 import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { Slice } from "../../platform/world/time-slices.js";
 import { LogAppender } from "./append/log-appender.js";
@@ -31,22 +31,22 @@ import { LogStart } from "./delete/log-start.js";
 import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
-import type { DiskSpaceState } from "./directory/disk-space.js";
-import { DerivedFiles } from "./files/derived-files.js";
+import type { DiskSpaceState } from "./directory/free-space-levels.js";
+import { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
 import { partitionDirName } from "./files/file-names.js";
-import { LogSaver } from "./files/log-saver.js";
+import { LogSaver } from "./files/save-indexes-and-snapshots.js";
 import { LogCloser } from "./log-closer.js";
 import { LogTaskQueue } from "./log-task-queue.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
 import type { Pacer } from "./pace/background-io-pacer.js";
-import type { AbortedTransaction } from "./producers/transactions.js";
-import { readNow } from "./read/log-reads.js";
+import type { AbortedTransaction } from "./producers/aborted-transaction-index-format.js";
+import { readNow } from "./read/pooled-buffer-reads.js";
 import { findAborted } from "./read/find-aborted.js";
-import { IndexChecks } from "./read/index-checks.js";
-import type { PlanOptions } from "./read/read-plan.js";
+import { IndexChecks } from "./read/corrupt-index-rebuild.js";
+import type { PlanOptions } from "./read/locate-batches-to-read.js";
 import { ReadPlanner } from "./read/read-planner.js";
-import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
-import { LogRepair } from "./recover/log-repair.js";
+import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
+import { LogRepair } from "./recover/open-log-corruption-handling.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
 import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
@@ -194,9 +194,9 @@ export class PartitionLog implements CheckpointedLog {
   // ---- appends
 
   /**
-   * Appends one validated batch (records/validate.ts): checks the producer's sequence, sets the base offset and leader
-   * epoch in `batch` in place, and queues it. The caller must not modify `batch` until it is written (`onProgress`). A
-   * rejected batch is not written.
+   * Appends one validated batch (records/validate-produced-batch.ts): checks the producer's sequence, sets the base
+   * offset and leader epoch in `batch` in place, and queues it. The caller must not modify `batch` until it is written
+   * (`onProgress`). A rejected batch is not written.
    */
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
     return this.#appender.appendAsLeader(batch, options);

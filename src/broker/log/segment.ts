@@ -4,7 +4,7 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
-import type { Expiry } from "../../platform/world/expiry.js";
+import type { Expiry } from "../../platform/world/expiry-clocks.js";
 import type { PooledFile } from "./files/file-pool.js";
 import { OFFSETS, PagedIndex, TIMES, type OffsetEntry } from "./read/paged-index.js";
 import type { TimeEntry } from "./read/time-index.js";

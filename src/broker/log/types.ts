@@ -1,5 +1,5 @@
 /** Plain data that partition logs take and return, and their errors. */
-import type { Epoch, Offset } from "../../platform/base/ids.js";
+import type { Epoch, Offset } from "../../platform/base/branded-id-types.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
 import type { DiskFile } from "../../platform/world/disk.js";
 
@@ -23,7 +23,9 @@ export interface LeaderAppend {
   readonly awaitsSync?: boolean;
 }
 
-/** What the leader knows about a producer's batches that are not in the log (producers/batch-admission.ts). */
+/**
+ * What the leader knows about a producer's batches that are not in the log (producers/sequence-and-epoch-checks.ts).
+ */
 export interface OrderFacts {
   /** The first rejected sequence whose successors may still be in flight. */
   readonly rejected: number | null;

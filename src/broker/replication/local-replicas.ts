@@ -1,29 +1,29 @@
 /**
- * Opens, configures, maintains and removes this broker's replicas and their logs. replica-assignments.ts decides which
- * replicas exist and what their roles are.
+ * Opens, configures, maintains and removes this broker's replicas and their logs. apply-metadata-to-replicas.ts decides
+ * which replicas exist and what their roles are.
  */
-import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
-import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
+import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { MetadataImage, PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { expiryOf } from "../../platform/world/expiry.js";
-import type { World } from "../../platform/world/world.js";
+import { expiryOf } from "../../platform/world/expiry-clocks.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { partitionDirName } from "../log/files/file-names.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
-import type { DirectorySlot } from "./disks/directory-slot.js";
+import type { DirectorySlot } from "./disks/directory-state-and-placement.js";
 import { DirectoriesWithoutTopicId } from "./disks/directories-without-topic-id.js";
 import { PartitionTaskQueues } from "./partition-task-queues.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
 import { marksOf } from "./replica-counts.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
-import type { ReplicaSignal } from "./replica-signal.js";
+import type { ReplicaSignal } from "./replica-change-notifier.js";
 import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./request-types.js";
-import { Traffic } from "./traffic-counters.js";
+import { Traffic } from "./topic-client-traffic-counters.js";
 
 /**
  * As in Kafka, the first retention check comes early, or frequent restarts would postpone it indefinitely. Operators

@@ -3,20 +3,20 @@
  * The broker halts when the last directory fails.
  */
 import { assert } from "../../platform/base/assert.js";
-import { Coalesced } from "../../platform/base/coalesced.js";
-import type { Uuid } from "../../platform/base/ids.js";
-import { errorMessage } from "../../platform/base/cross-realm.js";
+import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { isSamePath } from "../../platform/base/same-path.js";
-import type { Rejection } from "../../controller/coordination/admin.js";
+import type { Rejection } from "../../controller/coordination/admin-command-types.js";
 import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { unlessExhausted } from "../../platform/world/full-disk.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { nodeCaches } from "../log/directory/directory-services.js";
 import { UnusableLogDirectory } from "../log/directory/directory-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
-import type { DiskSpaceState } from "../log/directory/disk-space.js";
+import type { DiskSpaceState } from "../log/directory/free-space-levels.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import {
@@ -27,9 +27,9 @@ import {
   readList,
   removedPaths,
   writeList,
-} from "./disks/directory-list.js";
-import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
-import { noteFailure, takeNotes } from "./disks/sync-failure-notes.js";
+} from "./disks/persisted-log-directory-list.js";
+import { DirectorySlot, place, type SlotOptions } from "./disks/directory-state-and-placement.js";
+import { noteFailure, takeNotes } from "./disks/fsync-failure-markers.js";
 
 /** A log's directory is identified by the `DiskSpaceState` object that the two share. */
 type OnDisk = Pick<PartitionLog, "space">;

@@ -2,7 +2,7 @@
  * Runs each partition's tasks in a serial queue. Queues are keyed by topic id but partition directories by topic name,
  * so this also tracks which directories are still being vacated.
  */
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 
 /** The estimated cost, in time slice steps, of starting to open or delete a log. */
 const LOG_STEPS = 200;

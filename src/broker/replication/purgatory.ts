@@ -1,11 +1,11 @@
 /**
  * Holds delayed requests, like Kafka's purgatory. Each request waits until partitions reach given offsets, its deadline
  * passes, or its client disconnects. All requests share one timer. Requests that may have become complete are checked
- * at the end of the event loop turn (event-loop-pass.ts).
+ * at the end of the event loop turn (end-of-tick-batching.ts).
  */
-import { Later } from "../../platform/base/later-value.js";
+import { Later } from "../../platform/base/synchronous-promise.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { Replica, Role } from "./replica.js";
 
 /** The request is checked again when the replica's high watermark reaches `end` or its role changes. */

@@ -6,13 +6,13 @@
  * To prevent redirect loops, the leader applies stricter conditions to a follower than the follower applies to itself,
  * and only the leader's value of the setting is used.
  */
-import type { NodeId } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { BrokerState } from "../../controller/metadata/cluster-image.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { BrokerState } from "../../controller/metadata/image-implementation.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
-import type { LeaderView } from "./leader/leader-view.js";
+import type { LeaderView } from "./leader/isr-and-watermark-rules.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import { keyOf, type Replica } from "./replica.js";
 import type { ConsumerRack, PartitionRef } from "./request-types.js";

@@ -1,6 +1,6 @@
 /** The dependencies of the replica manager, which it passes on to its components. */
-import type { NodeId, Uuid } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import type { PeerTls } from "./follower/replica-client.js";

@@ -6,22 +6,22 @@
  *   requests ────────▶ ReplicaManager ──▶ Appender, Reader and others in leader/
  */
 import { assert } from "../../platform/base/assert.js";
-import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
-import type { Eventually } from "../../platform/base/later-value.js";
-import type { Rejection } from "../../controller/coordination/admin.js";
-import { unreachableMs } from "../../controller/coordination/peer-reports.js";
+import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { Eventually } from "../../platform/base/synchronous-promise.js";
+import type { Rejection } from "../../controller/coordination/admin-command-types.js";
+import { unreachableMs } from "../../controller/coordination/peer-health-reports.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
-import type { Replaced } from "./disks/replica-disks.js";
-import { fullBroker, diskFullMessage } from "./disks/disk-space-rules.js";
-import type { SlowDisks } from "./disks/slow-disks.js";
-import { DiskPressure } from "./disk-pressure.js";
+import type { Replaced } from "./disks/disk-state-change-handler.js";
+import { fullBroker, diskFullMessage } from "./disks/low-space-write-rules.js";
+import type { SlowDisks } from "./disks/fsync-latency-monitor.js";
+import { DiskPressure } from "./low-disk-space-cleanup.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
 import { Appender, type Appended } from "./leader/append.js";
-import { appendCopied, type CopyOutcome } from "./leader/append-copied.js";
+import { appendCopied, type CopyOutcome } from "./leader/append-cross-cluster-batches.js";
 import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
 import {
   endOfEpoch,
@@ -35,17 +35,17 @@ import { type LeaderLog, LedPartitionLog } from "./leader/coordinator-leader-log
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
 import { UNREACHABLE_MS } from "./leader/leadership-handover.js";
-import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";
-import { TransactionGate } from "./leader/transaction-gate.js";
+import { TailFeed, type TailFeedParts, type TailLink } from "./leader/push-records-to-follower.js";
+import { TransactionGate } from "./leader/transaction-verification-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
-import { LogMoves } from "./log-moves.js";
-import { ReplicationProgress } from "./progress.js";
+import { LogMoves } from "./log-directory-move-queue.js";
+import { ReplicationProgress } from "./stall-and-catchup-monitor.js";
 import { Purgatory } from "./purgatory.js";
 import { RackReads } from "./rack-reads.js";
-import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
+import { ReplicaAssignments, type LeadershipListener } from "./apply-metadata-to-replicas.js";
 import { countReplicas } from "./replica-counts.js";
-import { ReplicaSignal } from "./replica-signal.js";
+import { ReplicaSignal } from "./replica-change-notifier.js";
 import { keyOf, type Replica } from "./replica.js";
 import type {
   FetchOutcome,
@@ -57,7 +57,7 @@ import type {
   ProduceOptions,
   ReplicasInspection,
 } from "./request-types.js";
-import type { Traffic } from "./traffic-counters.js";
+import type { Traffic } from "./topic-client-traffic-counters.js";
 import { FollowerThrottle, Throttle, type ThrottleParts } from "./throttle.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";

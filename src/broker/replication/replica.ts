@@ -1,4 +1,7 @@
-/** One replica on this broker: its log, role and high watermark. It applies the rules in leader-view.ts to the log. */
+/**
+ * One replica on this broker: its log, role and high watermark. It applies the rules in isr-and-watermark-rules.ts to
+ * the log.
+ */
 import { assert } from "../../platform/base/assert.js";
 import {
   epoch as toEpoch,
@@ -7,8 +10,8 @@ import {
   type NodeId,
   type Offset,
   type Uuid,
-} from "../../platform/base/ids.js";
-import type { PartitionImage } from "../../controller/metadata/image.js";
+} from "../../platform/base/branded-id-types.js";
+import type { PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import { slowReplicas } from "../../controller/metadata/replica-disk-condition.js";
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
@@ -20,8 +23,8 @@ import {
   onOwnAppend,
   settleIsr,
   type LeaderView,
-} from "./leader/leader-view.js";
-import { countIsrChange, type TopicTraffic } from "./traffic-counters.js";
+} from "./leader/isr-and-watermark-rules.js";
+import { countIsrChange, type TopicTraffic } from "./topic-client-traffic-counters.js";
 
 /** The topic's settings that replication needs, read again only when they change. */
 export interface TopicRules {
@@ -107,7 +110,7 @@ export class Replica {
     log.onProgress(() => this.progressed());
   }
 
-  /** Notifies everything that waits for this replica to change: see replica-signal.ts. */
+  /** Notifies everything that waits for this replica to change: see replica-change-notifier.ts. */
   notifyMoved(): void {
     this.parts.signal.emit(this);
   }

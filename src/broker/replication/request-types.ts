@@ -2,8 +2,8 @@
  * Request and result types for this broker's replicas. API handlers convert them to and from Kafka's messages, and
  * replica-manager.ts serves the requests.
  */
-import type { NodeId, Uuid } from "../../platform/base/ids.js";
-import type { MemoryClient } from "../../platform/world/memory.js";
+import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LentBytes, ReadPlan } from "../log/partition-log.js";
 import type { AppendTrace } from "./leader/append-trace.js";

@@ -1,6 +1,6 @@
 /** The check that a leader runs before appending to a topic that requires registered schemas. */
 import type { SchemaUse } from "../../protocol/records/batch-schema-ids.js";
-import type { Rejected } from "../../protocol/records/validate.js";
+import type { Rejected } from "../../protocol/records/validate-produced-batch.js";
 
 export interface SchemaVerifier {
   /**

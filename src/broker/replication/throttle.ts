@@ -10,12 +10,12 @@
  * Only replicas outside the ISR are throttled and counted. Kafka also counts ISR traffic, so no replica can catch up
  * there if the limit is below the produce rate.
  */
-import type { NodeId } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
-import { listOf } from "../../controller/metadata/setting-value.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
+import { listOf } from "../../controller/metadata/parse-setting-value.js";
 import type { SettingsReader, BrokerNumberName } from "../../controller/metadata/broker-settings.js";
-import { isElectable } from "./follower/eligibility.js";
+import { isElectable } from "./follower/replica-electability-checks.js";
 import type { Replica } from "./replica.js";
 
 /** These match Kafka's replication.quota.window.num and replication.quota.window.size.seconds. */

@@ -8,22 +8,26 @@
  *
  * The state contains only committed records, so a read never waits for a write or returns data that could be lost.
  */
-import { isPromise } from "../../platform/base/cross-realm.js";
+import { isPromise } from "../../platform/base/cross-realm-type-checks.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { asBuffer } from "../../protocol/records/batch.js";
-import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
+import {
+  type RegistryCall,
+  registryError,
+  type RegistryResponse,
+} from "../../protocol/schemas/registry-request-types.js";
 import type { ApiRequest, Decision } from "./api/request.js";
 import { route } from "./api/routes.js";
 import { BYTES_MAX_SETTING, FINGERPRINT_BYTES, memoryLimits, REGISTRY_LIMITS } from "./limits.js";
-import { SchemaParser } from "./parsing/parser.js";
+import { SchemaParser } from "./parsing/caching-parser-thread-client.js";
 import { ParserThread } from "./parsing/thread.js";
-import { CallQueue, type PendingCall } from "./call-queue.js";
+import { CallQueue, type PendingCall } from "./pending-request-queue.js";
 import { rejectCall, RegistryRejection } from "./errors.js";
-import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
-import { addedBytes, batchOf, checkCapacity } from "./state/batch.js";
+import type { RegistryLeader, RegistryLog, Rights } from "./registry-interfaces.js";
+import { addedBytes, batchOf, checkCapacity } from "./state/record-batch-capacity-check.js";
 import type { RegistryRecord } from "./state/records.js";
-import { RegistryState } from "./state/state.js";
+import { RegistryState } from "./state/in-memory-registry.js";
 
 const LARGE_BYTES = 64 * 1024;
 const DECISIONS_MAX = 5;

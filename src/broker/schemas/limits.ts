@@ -1,5 +1,5 @@
-/** The limits of the registry API. The limits on schema text are in protocol/schemas/format.ts. */
-import type { MemoryBudget } from "../../platform/world/memory.js";
+/** The limits of the registry API. The limits on schema text are in protocol/schemas/schema-format-interface.ts. */
+import type { MemoryBudget } from "../../platform/world/memory-budget.js";
 
 const MIB = 1024 * 1024;
 

@@ -1,5 +1,5 @@
 /** Counts the calls that clients have sent to this broker. */
-import { samples, type Meter } from "../../platform/world/meter.js";
+import { samples, type Meter } from "../../platform/world/metrics-interface.js";
 
 export class RegistryMetrics {
   readonly #byStatus = new Map<number, number>();

@@ -2,21 +2,21 @@
  * Authorizes requests with the ACLs in the metadata. Results are cached per connection until an ACL changes, so Produce
  * and Fetch need only one map lookup per topic.
  */
-import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { ImageChanges, MetadataImage } from "../../controller/metadata/image.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { ImageChanges, MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import {
   OPERATION_CODES,
   RESOURCE_CODES,
   type Operation,
   type ResourceType,
-} from "../../protocol/security/acl/operation.js";
+} from "../../protocol/security/acl/operation-and-resource-codes.js";
 import { readEntry, readResource } from "../../protocol/security/acl/acl.js";
 import { AclIndex } from "../../protocol/security/acl/acl-index.js";
 import { NODE, principalTexts } from "../../protocol/security/principal.js";
-import { AuditLog } from "./audit-log.js";
-import type { World } from "../../platform/world/world.js";
+import { AuditLog } from "./denied-request-audit-log.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { ALLOW_ALL, type Authorizer, type Requester, type AccessCache } from "./authorizer.js";
-import type { Admission } from "./startup-admission.js";
+import type { Admission } from "./delay-requests-until-ready.js";
 
 export interface AccessConfig {
   /** Principals in ACL notation, such as `User:admin`. */

@@ -1,9 +1,9 @@
 /** Changes ACLs, users and quotas in the metadata. Each change has its own result. */
-import type { SecurityAlteration } from "../../controller/coordination/admin.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { SecurityAlteration } from "../../controller/coordination/admin-command-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { entryText, resourceText, type Resource, type Acl } from "../../protocol/security/acl/acl.js";
-import { resultAt, type Outcome } from "./admin.js";
+import { resultAt, type Outcome } from "./admin-handler-helpers.js";
 
 const DEADLINE_MS = 30_000;
 const TOO_OLD: Outcome = {

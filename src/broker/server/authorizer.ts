@@ -3,12 +3,16 @@
  * test/broker/server/access-table.ts lists the required permissions. Without authorizer.class.name every client may do
  * everything; with it, ACLs decide (acl-authorizer.ts).
  */
-import type { Operation, ResourceType } from "../../protocol/security/acl/operation.js";
+import type { Operation, ResourceType } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import type { AclIndex, AclRequest } from "../../protocol/security/acl/acl-index.js";
 import type { Principal } from "../../protocol/security/principal.js";
-import type { AuditLog } from "./audit-log.js";
+import type { AuditLog } from "./denied-request-audit-log.js";
 
-export { CLUSTER, type Operation, type ResourceType } from "../../protocol/security/acl/operation.js";
+export {
+  CLUSTER,
+  type Operation,
+  type ResourceType,
+} from "../../protocol/security/acl/operation-and-resource-codes.js";
 export { ANONYMOUS, type Principal } from "../../protocol/security/principal.js";
 
 /** A client, and its address. */

@@ -1,9 +1,9 @@
 /**
  * Creates topics on first use (auto.create.topics.enable). The client does not wait: it retries until the topic exists.
  */
-import type { AdminResult } from "../../controller/coordination/admin.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { World } from "../../platform/world/world.js";
+import type { AdminResult } from "../../controller/coordination/admin-command-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { BrokerSettings } from "./broker-settings-view.js";
 
 const DEADLINE_MS = 30_000;

@@ -2,7 +2,7 @@
  * A broker's effective settings (setting-layers.ts). They are read from the newest image, so that a change takes effect
  * immediately.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import {
   BROKER_SETTINGS,
   brokerSetting,
@@ -19,7 +19,7 @@ import {
   layeredValues,
   type SettingValue,
 } from "../../controller/metadata/setting-layers.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 
 /** Read-only, but described, so that tools can tell whether an SSL listener authenticates its clients. */
 const LISTENER_CLIENT_AUTH = /^listener\.name\..+\.ssl\.client\.auth$/;

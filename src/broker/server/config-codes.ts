@@ -1,5 +1,5 @@
 /** Kafka's wire codes for resource types and config sources in the config APIs. */
-import type { ConfigType } from "../../controller/metadata/image.js";
+import type { ConfigType } from "../../controller/metadata/image-interfaces.js";
 import type { SettingSource } from "../../controller/metadata/setting-layers.js";
 
 export const RESOURCE_TYPE = { topic: 2, broker: 4, "client-metrics": 16, group: 32 } as const satisfies {

@@ -6,31 +6,31 @@
  *                           └▶ a follower's TailFeed ────────────────────┘
  */
 import { assert } from "../../platform/base/assert.js";
-import { Later } from "../../platform/base/later-value.js";
+import { Later } from "../../platform/base/synchronous-promise.js";
 import { FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
-import { decodeReport } from "../../protocol/wire/internal/tail-replication.js";
+import { decodeReport } from "../../protocol/wire/internal/tail-replication-frames.js";
 import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
-import type { TailFeed } from "../replication/leader/tail-feed.js";
+import type { TailFeed } from "../replication/leader/push-records-to-follower.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { Lease } from "../../platform/world/memory-pool.js";
+import type { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import type { Connection } from "../../platform/world/network.js";
-import type { TlsPeer } from "../../platform/world/tls.js";
+import type { TlsPeer } from "../../platform/world/tls-option-types.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RejectionFacts } from "./dispatch.js";
-import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
-import { GroupCommit, ROUND_REQUESTS } from "./group-commit.js";
-import { apiKeyOf } from "./memory/api-classes.js";
+import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./wrong-protocol-detection.js";
+import { GroupCommit, ROUND_REQUESTS } from "./produce-request-coalescing.js";
+import { apiKeyOf } from "./memory/per-api-budget-classes.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
-import type { HeldRequest } from "./memory/held-request.js";
+import type { HeldRequest } from "./memory/per-request-reservation.js";
 import type { Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-authentication.js";
-import type { RejectionLog } from "./rejection-log.js";
+import type { RejectionLog } from "./rejected-client-log-limiter.js";
 import type { ConnectionContext } from "./request-context.js";
 import { RequestQueue, type Slot } from "./request-queue.js";
 import type { Gate } from "./sasl/authentication-gate.js";
-import type { BrokerServices } from "./services.js";
+import type { BrokerServices } from "./api-handler-dependencies.js";
 
 const FRAME_LIMIT = "socket.request.max.bytes";
 /** The maximum number of running or queued requests per connection. */

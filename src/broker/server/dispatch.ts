@@ -1,7 +1,7 @@
 /** Handles one request: decodes the header, calls the API's handler, and encodes its response. */
-import { Later, type Eventually } from "../../platform/base/later-value.js";
-import { isPromise } from "../../platform/base/cross-realm.js";
-import { APIS, type ApiName } from "../../protocol/wire/apis.js";
+import { Later, type Eventually } from "../../platform/base/synchronous-promise.js";
+import { isPromise } from "../../platform/base/cross-realm-type-checks.js";
+import { APIS, type ApiName } from "../../protocol/wire/supported-apis.js";
 import { errorCode } from "../../protocol/wire/errors.js";
 import {
   decodeRequestHeader,
@@ -9,9 +9,9 @@ import {
   ProtocolError,
   type RequestHeader,
 } from "../../protocol/wire/frame.js";
-import { AppendCopiedRequest } from "../../protocol/wire/internal/append-copied.js";
+import { AppendCopiedRequest } from "../../protocol/wire/internal/append-mirrored-batches-api.js";
 import { DescribeMetricsRequest } from "../../protocol/wire/internal/describe-metrics.js";
-import { DescribeCoordinationRequest } from "../../protocol/wire/internal/describe-coordination.js";
+import { DescribeCoordinationRequest } from "../../protocol/wire/internal/describe-raft-zookeeper-api.js";
 import { DescribeEventsRequest } from "../../protocol/wire/internal/describe-events.js";
 import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
 import { SaslHandshakeRequest } from "../../protocol/wire/messages/17-sasl-handshake.js";
@@ -23,14 +23,14 @@ import { NODE } from "../../protocol/security/principal.js";
 import { unsupportedApiVersions } from "./api/18-api-versions.js";
 import { CLUSTER } from "./authorizer.js";
 import { errorResponse, type WholeError } from "./error-responses.js";
-import { clientSettings } from "./foreign-protocols.js";
-import type { Handler } from "./handler.js";
-import { short } from "./quotas/accounts.js";
-import type { RejectionLog } from "./rejection-log.js";
+import { clientSettings } from "./wrong-protocol-detection.js";
+import type { Handler } from "./api-handler-wrapper.js";
+import { short } from "./quotas/client-usage-tracking.js";
+import type { RejectionLog } from "./rejected-client-log-limiter.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
 import type { Gate } from "./sasl/authentication-gate.js";
-import type { BrokerServices } from "./services.js";
+import type { BrokerServices } from "./api-handler-dependencies.js";
 import { HANDLERS } from "./handler-table.js";
 
 /** The parts of a connection that the handling of a request uses. */

@@ -2,9 +2,9 @@
  * Builds responses that fail a whole request. As in Apache Kafka, the error is repeated for each topic, partition,
  * group or resource in the request, because clients look for it there.
  */
-import type { Uuid } from "../../platform/base/ids.js";
-import { APIS, type ApiName, type Messages } from "../../protocol/wire/apis.js";
-import type { Encoded, Infer, Input, Message } from "../../protocol/wire/schema.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { APIS, type ApiName, type Messages } from "../../protocol/wire/supported-apis.js";
+import type { Encoded, Infer, Input, Message } from "../../protocol/wire/message-declaration-dsl.js";
 
 export interface WholeError {
   readonly errorCode: number;

@@ -1,10 +1,10 @@
 /**
- * The handlers of all APIs. Exactly these are advertised: an API of protocol/wire/apis.ts that is missing here does not
- * compile.
+ * The handlers of all APIs. Exactly these are advertised: an API of protocol/wire/supported-apis.ts that is missing
+ * here does not compile.
  */
-import type { ApiName, OwnApiName } from "../../protocol/wire/apis.js";
+import type { ApiName, OwnApiName } from "../../protocol/wire/supported-apis.js";
 import { describeEvents } from "./events/describe-events.js";
-import type { Handler } from "./handler.js";
+import type { Handler } from "./api-handler-wrapper.js";
 import { produce } from "./api/00-produce.js";
 import { fetch } from "./api/01-fetch.js";
 import { listOffsets } from "./api/02-list-offsets.js";
@@ -77,20 +77,20 @@ import { streamsGroupDescribe } from "./api/89-streams-group-describe.js";
 import { describeShareGroupOffsets } from "./api/90-describe-share-group-offsets.js";
 import { alterShareGroupOffsets } from "./api/91-alter-share-group-offsets.js";
 import { deleteShareGroupOffsets } from "./api/92-delete-share-group-offsets.js";
-import { exportCredentials, importCredentials } from "./backup/credentials.js";
-import { holdCommits } from "./backup/hold-commits.js";
-import { describeCoordination } from "./coordination/describe-coordination.js";
-import { appendCopied } from "./copy/append-copied.js";
+import { exportCredentials, importCredentials } from "./backup/export-import-scram-credentials.js";
+import { holdCommits } from "./backup/pause-transaction-commits.js";
+import { describeCoordination } from "./coordination/describe-quorum-or-zookeeper.js";
+import { appendCopied } from "./copy/append-cross-cluster-batches.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
-import { giveUpPartition } from "./give-up/give-up-partition.js";
+import { giveUpPartition } from "./give-up/accept-partition-data-loss.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
-import { describeReplication } from "./activity/describe-replication.js";
+import { describeReplication } from "./activity/describe-replication-progress.js";
 import { describeMetrics } from "./metrics/describe-metrics.js";
-import { callRegistry } from "./schemas/call-registry.js";
-import { describeHeld } from "./share/describe-held.js";
-import { dismissGivenUp } from "./share/dismiss-given-up.js";
-import { traceSlow } from "./trace/trace-slow.js";
+import { callRegistry } from "./schemas/tunneled-rest-request-handler.js";
+import { describeHeld } from "./share/describe-in-flight-records.js";
+import { dismissGivenUp } from "./share/dismiss-dropped-record-warnings.js";
+import { traceSlow } from "./trace/trace-slow-requests-api.js";
 
 const BY_NAME: { readonly [api in ApiName]: Handler } = {
   Produce: produce,
@@ -167,7 +167,7 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
   DeleteShareGroupOffsets: deleteShareGroupOffsets,
 };
 
-/** Kontiki-specific APIs, which are not advertised. See protocol/wire/apis.ts. */
+/** Kontiki-specific APIs, which are not advertised. See protocol/wire/supported-apis.ts. */
 const OWN: { readonly [api in OwnApiName]: Handler } = {
   TraceSlow: traceSlow,
   DescribeCoordination: describeCoordination,

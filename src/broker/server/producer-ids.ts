@@ -1,5 +1,5 @@
 /** Allocates producer ids from blocks that the controller assigns to this broker. */
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 
 export type ProducerIdOutcome =
   { readonly ok: true; readonly id: bigint } | { readonly ok: false; readonly error: "COORDINATOR_LOAD_IN_PROGRESS" };

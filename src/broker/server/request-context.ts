@@ -7,15 +7,15 @@ import {
   type Requester,
   type ResourceType,
 } from "./authorizer.js";
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
-import type { MemoryClient } from "../../platform/world/memory.js";
-import type { TlsPeer } from "../../platform/world/tls.js";
-import type { AccessCheck } from "./audit-log.js";
-import type { Addressed } from "./dialled-address.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
+import type { TlsPeer } from "../../platform/world/tls-option-types.js";
+import type { AccessCheck } from "./denied-request-audit-log.js";
+import type { Addressed } from "./per-client-advertised-host.js";
 import type { ReadMemory } from "../replication/request-types.js";
-import type { HeldRequest } from "./memory/held-request.js";
+import type { HeldRequest } from "./memory/per-request-reservation.js";
 import type { Gate } from "./sasl/authentication-gate.js";
 import type { RequestTrace } from "./trace/request-trace.js";
 

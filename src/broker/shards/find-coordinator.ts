@@ -2,9 +2,9 @@
  * The coordinator of a group or transactional id is the leader of the internal topic's partition that its name hashes
  * to.
  */
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js";
 
 /** Where a coordinator is, or why it is not known. */
 export interface CoordinatorLocation<Error extends ErrorName = "COORDINATOR_NOT_AVAILABLE"> {

@@ -1,5 +1,5 @@
 /** Metric counters for a broker's share partitions. */
-import { type GivenUp, NONE_GIVEN_UP } from "../../protocol/wire/internal/given-up-share-records.js";
+import { type GivenUp, NONE_GIVEN_UP } from "../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import type { DeadRecords } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement, AcknowledgeType } from "./in-flight/acknowledge.js";
 import { sizeOf } from "./in-flight/ranges.js";

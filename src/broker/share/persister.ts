@@ -4,10 +4,10 @@
  * retries until a deadline. Failures are returned as values, never thrown.
  *
  * Writes may be concurrent and unordered, because within one state epoch the stored state only moves forward
- * (state/state-batches.ts). A retried or late write therefore undoes nothing.
+ * (state/merge-state-batches.ts). A retried or late write therefore undoes nothing.
  */
-import type { Uuid } from "../../platform/base/ids.js";
-import type { GivenUp } from "../../protocol/wire/internal/given-up-share-records.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import type { GivenUp } from "../../protocol/wire/internal/undeliverable-share-record-counts.js";
 
 export interface SharePartitionKey {
   readonly groupId: string;

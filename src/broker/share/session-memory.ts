@@ -1,5 +1,5 @@
 /** Memory accounting for share sessions and for the share partitions that a leader has loaded. */
-import type { Demand, MemoryShare } from "../../platform/world/memory.js";
+import type { Demand, MemoryShare } from "../../platform/world/memory-budget.js";
 
 export const SESSION_BYTES = 1_024;
 export const SESSION_PARTITION_BYTES = 240;

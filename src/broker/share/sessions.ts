@@ -2,12 +2,12 @@
  * Share sessions: the partitions that a member fetches from this broker, and the epoch of its next request. Unlike a
  * fetch session, one is never evicted. It ends with its final request, or with the connection that opened it.
  */
-import type { MemoryShare } from "../../platform/world/memory.js";
-import type { Uuid } from "../../platform/base/ids.js";
+import type { MemoryShare } from "../../platform/world/memory-budget.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { keyOf } from "../replication/replica.js";
-import { stringBytes } from "../shards/memory.js";
-import { rejection, type Rejection } from "./rejection.js";
+import { stringBytes } from "../shards/coordinator-memory-accounting.js";
+import { rejection, type Rejection } from "./request-error-type.js";
 import { fits, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./session-memory.js";
 
 export const INITIAL_EPOCH = 0;

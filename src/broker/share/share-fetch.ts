@@ -7,17 +7,17 @@
  * 4. Start the locks and respond. If the write failed or the member is gone, undo the acquisition instead.
  */
 import { bytesTotal } from "../../platform/base/bytes.js";
-import { offset } from "../../platform/base/ids.js";
+import { offset } from "../../platform/base/branded-id-types.js";
 import { LogError } from "../log/partition-log.js";
 import type { StoredRead } from "../log/read/deferred-record-bytes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { ReadMemory } from "../replication/request-types.js";
 import { DiskFault } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
 import { countOf, type Holder, type Range } from "./in-flight/ranges.js";
 import { readBatches, recordsOf, type Batches, type ReadWanted } from "./log-reader.js";
-import { rejection, type Rejection } from "./rejection.js";
+import { rejection, type Rejection } from "./request-error-type.js";
 import type { SessionPartition } from "./sessions.js";
 import { SharePartition } from "./share-partition.js";
 

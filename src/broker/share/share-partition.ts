@@ -5,12 +5,12 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ShareGroupSettings } from "../../controller/metadata/effective-group-settings.js";
-import type { GivenUp } from "../../protocol/wire/internal/given-up-share-records.js";
+import type { GivenUp } from "../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { Replica } from "../replication/replica.js";
 import type { Timer } from "../../platform/world/clock.js";
-import { expiryOf, type Expiry } from "../../platform/world/expiry.js";
-import type { World } from "../../platform/world/world.js";
+import { expiryOf, type Expiry } from "../../platform/world/expiry-clocks.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { type ShareCounts, withGivenUp } from "./metric-counts.js";
 import type { DeadLetters, DeadRecords } from "./dead-letters/dead-letters.js";
 import { Delays, FetchQueue } from "./fetch-queue-and-delays.js";
@@ -18,12 +18,18 @@ import { acknowledge, type Acknowledgement } from "./in-flight/acknowledge.js";
 import { dropBelow, nextOffset } from "./in-flight/acquire.js";
 import { checkInFlight, countOf, isDone, NOT_STARTED } from "./in-flight/ranges.js";
 import type { Holder, InFlight, Limits, Lock } from "./in-flight/ranges.js";
-import { endDelay, expireLocks, giveUpExhausted, nextExpiryMs, onLettersWritten } from "./in-flight/release.js";
-import { releaseMember, startLocks, takeLetters, undoAcquisition } from "./in-flight/release.js";
+import {
+  endDelay,
+  expireLocks,
+  giveUpExhausted,
+  nextExpiryMs,
+  onLettersWritten,
+} from "./in-flight/lock-expiry-transitions.js";
+import { releaseMember, startLocks, takeLetters, undoAcquisition } from "./in-flight/lock-expiry-transitions.js";
 import { fromStored } from "./in-flight/stored-state.js";
 import { loadState, toRejection, type LoadParts } from "./load-state.js";
 import type { SharePartitionKey } from "./persister.js";
-import { NOT_LEADER, rejection, type Rejection } from "./rejection.js";
+import { NOT_LEADER, rejection, type Rejection } from "./request-error-type.js";
 import { fits, OPEN_PARTITION_BYTES, RANGE_BYTES } from "./session-memory.js";
 import { StateWriter, type Failed, type Write } from "./state-writer.js";
 

@@ -11,18 +11,18 @@
  * its delivery limit, however often leaders fail, and a deposed leader delivers nothing. An acknowledgement succeeds
  * only after it is committed.
  */
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import { shareGroupSettings, type BrokerNumbers } from "../../controller/metadata/effective-group-settings.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import { keyOf, type Replica } from "../replication/replica.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { ShareCounts } from "./metric-counts.js";
 import type { DeadLetters } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement } from "./in-flight/acknowledge.js";
-import type { ShareInspection, SharePartitionInspection } from "./inspection.js";
+import type { ShareInspection, SharePartitionInspection } from "./test-inspection-types.js";
 import type { Persister } from "./persister.js";
-import { NOT_LEADER, rejection, type Rejection } from "./rejection.js";
+import { NOT_LEADER, rejection, type Rejection } from "./request-error-type.js";
 import { fits, groupAsClient } from "./session-memory.js";
 import { rotate, ShareSessions } from "./sessions.js";
 import type { Member, SessionPartition, ShareSession, TopicPartition } from "./sessions.js";

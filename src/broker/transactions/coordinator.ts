@@ -2,23 +2,23 @@
  * The transaction coordinator, and the entry point of `transactions/`. It takes requests as plain data, and routes each
  * to the shard (the partition of `__transaction_state`) of its transactional id.
  */
-import type { MemoryClient } from "../../platform/world/memory.js";
-import type { NodeId } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import { NeededFeatures } from "../../controller/coordination/on-demand-feature-upgrade.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
-import { InternalTopicCreation } from "../shards/internal-topic.js";
-import { CLIENT_ERRORS } from "../shards/pending-replies.js";
-import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/runtime.js";
+import { InternalTopicCreation } from "../shards/internal-topic-creation.js";
+import { CLIENT_ERRORS } from "../shards/replies-awaiting-commit.js";
+import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/coordinator-runtime.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { begin } from "./init-producer-id.js";
-import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
+import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./pause-commits-for-backup.js";
 import {
   describeTransaction,
   matches,
@@ -34,9 +34,9 @@ import {
   type ListedTransaction,
 } from "./requests.js";
 import { abortOpen, end, isOverdue } from "./end-transaction.js";
-import { Housekeeping } from "./housekeeping.js";
+import { Housekeeping } from "./timeouts-and-id-expiration.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
-import { markersFit } from "./marker-memory.js";
+import { markersFit } from "./producer-state-memory-check.js";
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
 import { addPartitions, verifyPartitions } from "./add-partitions.js";
 import {
@@ -47,7 +47,7 @@ import {
   type Transaction,
   type TopicPartition,
 } from "./transaction.js";
-import { TransactionShard } from "./transaction-shard.js";
+import { TransactionShard } from "./state-topic-partition-coordinator.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 
 /** Leaves space for the batch header below the default `max.message.bytes`. */

@@ -4,13 +4,13 @@
  * query the coordinators about long-running transactions. If one is no longer ongoing, the leader rewrites its marker:
  * a commit if the coordinator still knows that it was committed, and otherwise an abort, because it may be incomplete.
  */
-import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
-import type { NodeId } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { World } from "../../platform/world/world.js";
+import { boundedDelayMs } from "../../platform/base/clamp-timer-delay.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { OpenTransaction } from "../replication/leader/open-transactions.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { Outcome, Unavailable } from "../shards/runtime.js";
+import type { Outcome, Unavailable } from "../shards/coordinator-runtime.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 import type { DescribeError, ListedTransaction, TransactionDescription, TransactionFilter } from "./requests.js";

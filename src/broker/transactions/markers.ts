@@ -3,11 +3,11 @@
  * the leader moves or is missing. Partitions of deleted topics are skipped.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
-import { Coalesced } from "../../platform/base/coalesced.js";
-import type { NodeId } from "../../platform/base/ids.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
+import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { TransactionEnd } from "../log/partition-log.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import { eachPartition, type TopicPartition, type Partitions } from "./transaction.js";

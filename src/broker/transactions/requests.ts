@@ -2,9 +2,9 @@
  * The requests that a transaction coordinator serves and their results, as plain data; and how a transaction is
  * described and filtered for DescribeTransactions and ListTransactions (KIP-664).
  */
-import type { MemoryClient } from "../../platform/world/memory.js";
+import type { MemoryClient } from "../../platform/world/memory-budget.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { Unavailable } from "../shards/runtime.js";
+import type { Unavailable } from "../shards/coordinator-runtime.js";
 import { eachPartition, isEnding, isOpen, type Transaction, type TopicPartition } from "./transaction.js";
 
 export interface InitProducerRequest {

@@ -4,8 +4,8 @@
  * transaction stay objects. There are several maps, since resizing a large one blocks the event loop, and a map is
  * limited to 16 million entries.
  */
-import { javaHash } from "../../protocol/wire/hashes.js";
-import { stringBytes } from "../shards/memory.js";
+import { javaHash } from "../../protocol/wire/partitioning-hashes.js";
+import { stringBytes } from "../shards/coordinator-memory-accounting.js";
 import {
   isEnding,
   isOpen,

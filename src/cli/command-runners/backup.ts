@@ -1,13 +1,13 @@
 /** Runs the backup commands: opens the backup store, connects to the cluster, and prints the results. */
-import type { HostWorld } from "../../platform/host/world.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
+import type { HostWorld } from "../../platform/host/create-real-world.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/progress-line.js";
-import type { CommandResult } from "../../tools/common/result.js";
-import { type Line, Pace } from "../../tools/backup/concurrency.js";
+import type { CommandResult } from "../../tools/common/command-result.js";
+import { type Line, Pace } from "../../tools/backup/concurrency-and-throttling.js";
 import { backup, type BackupOptions } from "../../tools/backup/backup.js";
 import { listBackups } from "../../tools/backup/list.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../tools/backup/prune.js";
@@ -16,7 +16,7 @@ import { openStore } from "../../tools/backup/store/open.js";
 import type { StoreOptions } from "../../tools/backup/store/options.js";
 import type { Store } from "../../tools/backup/store/store.js";
 import { backupsToVerify, verify } from "../../tools/backup/verify.js";
-import { note } from "../output/note.js";
+import { note } from "../output/stderr-messages.js";
 
 type Given = StoreOptions & Pick<ClusterOptions, "json">;
 export type From = Given & { readonly from: string };

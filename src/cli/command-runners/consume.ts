@@ -1,19 +1,31 @@
 /** Runs `kontiki consume`: record formatting, output and shutdown. */
-import { visible, visibleBytes } from "../../platform/base/terminal-text.js";
-import { exit, isReaderGone, onStopSignal, printFully, terminalColumns } from "../../platform/host/process/process.js";
-import { errorMessage } from "../../platform/base/cross-realm.js";
-import type { MapEntries } from "../../protocol/schemas/format.js";
+import { visible, visibleBytes } from "../../platform/base/escape-control-characters.js";
+import {
+  exit,
+  isReaderGone,
+  onStopSignal,
+  printFully,
+  terminalColumns,
+} from "../../platform/host/process/args-env-stdio.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
+import type { MapEntries } from "../../protocol/schemas/schema-format-interface.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { consume, type ConsumeOptions, jsonOf, textOf } from "../../tools/records/consume.js";
-import { decodedIn, formatLine, jsonOrBytes, type LineFormat, type Printed } from "../../tools/records/line-format.js";
+import {
+  decodedIn,
+  formatLine,
+  jsonOrBytes,
+  type LineFormat,
+  type Printed,
+} from "../../tools/records/consume-format-string.js";
 import { idleTimeout } from "../../tools/records/idle-timeout.js";
-import { OutputNotes } from "../../tools/records/output-notes.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { OutputNotes } from "../../tools/records/ambiguous-output-warnings.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
-import type { RegistryOptions } from "../commands/registry-options.js";
-import { withRegistryIfAny } from "../connect/registry.js";
-import { note, printLine } from "../output/note.js";
-import { type ClusterOptions, inWorld, withCluster } from "../run-command.js";
+import type { RegistryOptions } from "../commands/schema-registry-options.js";
+import { withRegistryIfAny } from "../connect/open-schema-registry.js";
+import { note, printLine } from "../output/stderr-messages.js";
+import { type ClusterOptions, inWorld, withCluster } from "../run-cluster-command.js";
 
 export interface LineOptions {
   readonly json?: boolean;
@@ -99,7 +111,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
         if (decoded.length === 0 && (options.key === undefined || options.decode === false)) return read(show);
         return withRegistryIfAny(client, options, async (registry) => {
           if (registry === null) return read(show);
-          const { decoding } = await import("../../tools/schemas/decoding-output.js");
+          const { decoding } = await import("../../tools/schemas/decode-consumed-records.js");
           return read(decoding(registry, client.reach.clock, parts, { show, note }, options), registry);
         });
       },

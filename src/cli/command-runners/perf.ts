@@ -1,10 +1,10 @@
 /** Runs `kontiki perf`, shows its progress, and handles Ctrl-C. */
-import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/process.js";
-import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
+import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
+import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
 import { withProgress } from "../output/progress-line.js";
 import type { PerfOptions } from "../../tools/perf/options.js";
 import { perf } from "../../tools/perf/perf.js";
-import { STOPPED } from "../../tools/perf/report.js";
+import { STOPPED } from "../../tools/perf/format-benchmark-report.js";
 
 /** Signals within this time count as one, because both the terminal and npm may deliver the same Ctrl-C. */
 const DUPLICATE_SIGNAL_MS = 500;

@@ -1,22 +1,22 @@
 /** `kontiki produce` on a terminal: reads standard input or files, and shows progress. */
-import { exit, onStopSignal, printError } from "../../platform/host/process/process.js";
-import { rereadableInput } from "../../platform/host/terminal/standard-input.js";
+import { exit, onStopSignal, printError } from "../../platform/host/process/args-env-stdio.js";
+import { rereadableInput } from "../../platform/host/terminal/stdin-type-detection.js";
 import { hasRegistry } from "../../client/schemas/cluster-transport.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { thousands } from "../../platform/base/plurals.js";
 import type { Moment } from "../../platform/format/times.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { produce, type ProduceOptions } from "../../tools/records/produce.js";
 import type { SchemaChoice } from "../../tools/schemas/record-encoder.js";
-import type { RegistryOptions } from "../commands/registry-options.js";
-import { openInput, readInput } from "../input.js";
+import type { RegistryOptions } from "../commands/schema-registry-options.js";
+import { openInput, readInput } from "../standard-input.js";
 import { readFileOf } from "../../tools/common/input-file.js";
 import { withProgress } from "../output/progress-line.js";
-import { note } from "../output/note.js";
-import type { CommandResult } from "../../tools/common/result.js";
+import { note } from "../output/stderr-messages.js";
+import type { CommandResult } from "../../tools/common/command-result.js";
 
 const STOPPED = 130; // the conventional exit code after Ctrl-C
 
@@ -70,7 +70,8 @@ export async function produceFromInput(
       'bytes in --key and --header that are not UTF-8 would be stored as U+FFFD: use --input-format json with {"base64": "…"}',
     );
   if (topic === SCHEMAS_TOPIC && words.deleteSchemas !== true) {
-    const { requireSchemaConsent, schemaLossByWriting } = await import("../../tools/common/schema-loss.js");
+    const { requireSchemaConsent, schemaLossByWriting } =
+      await import("../../tools/common/schemas-topic-deletion-guard.js");
     requireSchemaConsent(await schemaLossByWriting(client, topic), words);
   }
   const encoder = await encoderOf(client, topic, words);
@@ -127,7 +128,7 @@ async function withSchemaCheck<T>(
   const runWith = (registry: RegistryClient | null) =>
     run(schemaCheck(registry, client.reach.clock, { topic, parts, note: warn }));
   if (!isRegistryKnown) return runWith(null);
-  return (await import("../connect/registry.js")).withRegistryOf(client, words, runWith);
+  return (await import("../connect/open-schema-registry.js")).withRegistryOf(client, words, runWith);
 }
 
 async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords): Promise<ProduceOptions["encoder"]> {
@@ -137,7 +138,7 @@ async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords
   if (keySchema !== undefined && (words.key ?? words.keySeparator) === undefined && words.inputFormat !== "json")
     throw new UsageError("--key-schema requires keys: use --key-separator, --key or --input-format json");
   if (schema === undefined && keySchema === undefined) return undefined;
-  const { withRegistryOf } = await import("../connect/registry.js");
+  const { withRegistryOf } = await import("../connect/open-schema-registry.js");
   const { partEncoder, recordEncoder } = await import("../../tools/schemas/record-encoder.js");
   return withRegistryOf(client, words, async (registry) => {
     const encoderFor = (part: string, given: SchemaChoice | true | undefined, name: string | undefined) => {

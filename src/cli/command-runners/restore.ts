@@ -1,8 +1,8 @@
 /** Runs `kontiki restore`: opens the backup store, connects to the cluster, and handles Ctrl-C. */
-import { containerBroker } from "../connect/container-broker.js";
-import { environment, onStopSignal } from "../../platform/host/process/process.js";
+import { containerBroker } from "../connect/container-default-broker.js";
+import { environment, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
 import { aimedAt } from "../../tools/common/suggested-commands.js";
-import type { ClusterOptions } from "../run-command.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { timeText, type Moment } from "../../platform/format/times.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { type From, online } from "./backup.js";

@@ -1,18 +1,18 @@
 /** Runs `kontiki schemas`. An invalid command line or file is rejected before connecting. */
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import type { RegistryClient, Version } from "../../client/schemas/registry-client.js";
-import { SCHEMA_TYPES } from "../../protocol/schemas/format.js";
+import { SCHEMA_TYPES } from "../../protocol/schemas/schema-format-interface.js";
 import type { SchemaEntry, WantedSubject } from "../../tools/cluster-file/schemas/desired-schemas.js";
-import type { CommandResult } from "../../tools/common/result.js";
+import type { CommandResult } from "../../tools/common/command-result.js";
 import { deleteSchemas } from "../../tools/schemas/delete.js";
 import { listSubjects, showId, showVersion } from "../../tools/schemas/subjects.js";
-import type { RegistryOptions } from "../commands/registry-options.js";
-import { withRegistry } from "../connect/registry.js";
-import { readInput } from "../input.js";
+import type { RegistryOptions } from "../commands/schema-registry-options.js";
+import { withRegistry } from "../connect/open-schema-registry.js";
+import { readInput } from "../standard-input.js";
 import { confirmation } from "../output/confirm.js";
-import { note, printLine } from "../output/note.js";
-import { type ClusterOptions, show } from "../run-command.js";
+import { note, printLine } from "../output/stderr-messages.js";
+import { type ClusterOptions, show } from "../run-cluster-command.js";
 
 export type Given = ClusterOptions & RegistryOptions;
 
@@ -88,7 +88,7 @@ async function wantedIn(subject: string, file: string, given: FileGiven): Promis
   const type = SCHEMA_TYPES.find((name) => name === given.type?.toUpperCase()) ?? null;
   requireName(subject);
   if (file === "-" && type === null) throw new UsageError("a schema from standard input requires --type");
-  const { SCHEMA_FILE_MAX_BYTES, schemaTextOf } = await import("../../tools/cluster-file/schemas/files.js");
+  const { SCHEMA_FILE_MAX_BYTES, schemaTextOf } = await import("../../tools/cluster-file/schemas/load-schema-files.js");
   const { wantedSubjects } = await import("../../tools/schemas/add.js");
   const source = file === "-" ? { text: schemaTextOf(await readInput(SCHEMA_FILE_MAX_BYTES)) } : { file };
   return wantedSubjects({ subject, level, source, type, references });

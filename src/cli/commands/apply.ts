@@ -1,10 +1,10 @@
 /** `kontiki apply` and `kontiki export`. */
 import type { ApplyGiven } from "../command-runners/apply.js";
-import { type Command, count, throttleOption, timeOption } from "../command-line.js";
+import { type Command, count, throttleOption, timeOption } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { type RegistryOptions, registryOptions } from "./registry-options.js";
-import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
-import { note } from "../output/note.js";
+import { type RegistryOptions, registryOptions } from "./schema-registry-options.js";
+import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./kafka-metadata-users-options.js";
+import { note } from "../output/stderr-messages.js";
 
 export function applyCommands(program: Command): void {
   const apply = program
@@ -49,7 +49,7 @@ export function applyCommands(program: Command): void {
     .onCluster("read", async (client, given: RegistryOptions & StoredUsersOptions) => {
       const users = await storedUsersOf(given);
       const { exportCluster } = await import("../../tools/apply/export.js");
-      const { withRegistryIfAny } = await import("../connect/registry.js");
+      const { withRegistryIfAny } = await import("../connect/open-schema-registry.js");
       return withRegistryIfAny(client, given, (registry) => exportCluster(client, note, registry, users));
     });
 }

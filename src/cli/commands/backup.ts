@@ -1,12 +1,12 @@
 /** `kontiki backup`. */
 import { commaList } from "../../platform/format/lists.js";
-import { type Part, PARTS } from "../../tools/backup/parts.js";
+import { type Part, PARTS } from "../../tools/backup/include-exclude-options.js";
 import type * as Run from "../command-runners/backup.js";
 import { addStoreOptions } from "./backup-store-options.js";
-import { type Command, count, offering, Option, parsed, repeatable } from "../command-line.js";
+import { type Command, count, offering, Option, parsed, repeatable } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { longDuration } from "../options.js";
-import { byteCount, oneOf } from "../../tools/common/input-values.js";
+import { longDuration } from "../option-value-parsers.js";
+import { byteCount, oneOf } from "../../tools/common/parse-option-values.js";
 
 const implementation = () => import("../command-runners/backup.js");
 type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[0], "topics"> & {

@@ -1,13 +1,20 @@
 /** `kontiki brokers`. */
 import { UsageError } from "../../client/cluster/errors.js";
 import type { BrokerChange } from "../../tools/cluster/broker-alter.js";
-import { type Command, numberFromZero, parsed, repeatable, runOnCluster, throttleOption } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
+import {
+  type Command,
+  numberFromZero,
+  parsed,
+  repeatable,
+  runOnCluster,
+  throttleOption,
+} from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
-import { nodeIds } from "../../tools/common/input-values.js";
+import { nodeIds } from "../../tools/common/parse-option-values.js";
 import { withProgress } from "../output/progress-line.js";
 import { confirmation } from "../output/confirm.js";
-import { note } from "../output/note.js";
+import { note } from "../output/stderr-messages.js";
 import type { BalanceOptions } from "../../tools/reassign/balance.js";
 import type { DrainOptions } from "../../tools/reassign/drain.js";
 import type { ElectOptions } from "../../tools/reassign/elect-leaders.js";
@@ -40,7 +47,7 @@ export function brokersCommands(program: Command): void {
     .option("--name <text>", "Show only settings whose name contains this text, including settings with default values")
     .examples("kontiki brokers config", "kontiki brokers config 2 --all", "kontiki brokers config --name retention")
     .onCluster("read", async (client, broker: number | undefined, given: { all?: boolean; name?: string }) => {
-      const { showBrokerSettings } = await import("../../tools/cluster/broker-config.js");
+      const { showBrokerSettings } = await import("../../tools/cluster/broker-config-command.js");
       return showBrokerSettings(client, { broker: broker ?? null, all: given.all ?? false, name: given.name ?? null });
     });
 

@@ -1,7 +1,7 @@
 /** `kontiki bundle`. */
-import type { BundleOptions } from "../command-runners/bundle.js";
-import { type Command, integerBetween, timeOption } from "../command-line.js";
-import { positiveDuration } from "../options.js";
+import type { BundleOptions } from "../command-runners/support-bundle.js";
+import { type Command, integerBetween, timeOption } from "../shared-command-helpers.js";
+import { positiveDuration } from "../option-value-parsers.js";
 
 export function bundleCommand(program: Command): void {
   program
@@ -26,5 +26,7 @@ export function bundleCommand(program: Command): void {
       "kontiki bundle --out - | less",
     )
     .clusterOptions()
-    .action(async (options: BundleOptions) => (await import("../command-runners/bundle.js")).runBundle(options));
+    .action(async (options: BundleOptions) =>
+      (await import("../command-runners/support-bundle.js")).runBundle(options),
+    );
 }

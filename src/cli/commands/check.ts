@@ -1,9 +1,9 @@
 /** `kontiki check`. */
-import type { Command } from "../command-line.js";
+import type { Command } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
-import type { ClusterOptions } from "../run-command.js";
-import { note } from "../output/note.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
+import { note } from "../output/stderr-messages.js";
 
 interface CheckOptions extends ClusterOptions {
   readonly test?: boolean;

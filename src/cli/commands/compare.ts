@@ -1,7 +1,7 @@
 /** `kontiki compare`. */
-import { type Command, Option, parsed } from "../command-line.js";
-import type { Outputs } from "../command-runners/compare.js";
-import type { CompareGiven } from "../command-runners/compare-options.js";
+import { type Command, Option, parsed } from "../shared-command-helpers.js";
+import type { Outputs } from "../command-runners/benchmark-comparison.js";
+import type { CompareGiven } from "../command-runners/benchmark-comparison-options.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export function compareCommand(program: Command): void {
@@ -55,9 +55,9 @@ export function compareCommand(program: Command): void {
       "kontiki compare --replay results.json --report compare.html",
     )
     .action(async (given: CompareGiven & Outputs & { replay?: string }) => {
-      const { replay, runCompare } = await import("../command-runners/compare.js");
+      const { replay, runCompare } = await import("../command-runners/benchmark-comparison.js");
       if (given.replay !== undefined) return replay(given.replay, given);
-      const { compareOptions } = await import("../command-runners/compare-options.js");
+      const { compareOptions } = await import("../command-runners/benchmark-comparison-options.js");
       await runCompare(compareOptions(given), given);
     });
 }

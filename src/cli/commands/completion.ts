@@ -1,8 +1,8 @@
 /** `kontiki completion`, and the hidden command that its scripts call at each Tab. */
-import { print } from "../../platform/host/process/process.js";
-import { type Command, parsed } from "../command-line.js";
+import { print } from "../../platform/host/process/args-env-stdio.js";
+import { type Command, parsed } from "../shared-command-helpers.js";
 import type { Shell } from "../completion/shells.js";
-import { oneOf } from "../../tools/common/input-values.js";
+import { oneOf } from "../../tools/common/parse-option-values.js";
 
 const WHAT =
   "Print a shell completion script for commands, options and their values. The script calls kontiki on every Tab, so it stays current after an upgrade.\n\nTopic and group names are fetched from the cluster if it responds within a second. The connection uses --bootstrap-server and --command-config from earlier in the command line, or from the environment.\n\nAdd the example for your shell to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish.";

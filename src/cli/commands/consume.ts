@@ -1,12 +1,12 @@
 /** `kontiki consume`. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList, numberRanges } from "../../platform/format/lists.js";
-import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
-import { lineFormat, TOKENS } from "../../tools/records/line-format.js";
-import type { From } from "../../tools/records/read-topics.js";
-import { type Command, integerBetween, offering, Option, parsed } from "../command-line.js";
-import { place, separator } from "../options.js";
-import { registryOptions } from "./registry-options.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-values.js";
+import { lineFormat, TOKENS } from "../../tools/records/consume-format-string.js";
+import type { From } from "../../tools/records/topics-and-start-offsets.js";
+import { type Command, integerBetween, offering, Option, parsed } from "../shared-command-helpers.js";
+import { place, separator } from "../option-value-parsers.js";
+import { registryOptions } from "./schema-registry-options.js";
 import type { Given } from "../command-runners/consume.js";
 
 /** Limits reads relative to the log end, because those records or their offsets are held in memory. */

@@ -1,6 +1,6 @@
 /** `kontiki control`. */
-import { type Command, integerBetween, Option } from "../command-line.js";
-import type { ControlOptions } from "../dev/control.js";
+import { type Command, integerBetween, Option } from "../shared-command-helpers.js";
+import type { ControlOptions } from "../dev/control-api-client.js";
 
 export function controlCommand(program: Command): void {
   program
@@ -25,6 +25,6 @@ export function controlCommand(program: Command): void {
       `kontiki control --port 9080 POST /advance '{"duration": "7d"}'`,
     )
     .action(async (method: string, path: string, json: string | undefined, options: ControlOptions) =>
-      (await import("../dev/control.js")).control({ method, path, json }, options),
+      (await import("../dev/control-api-client.js")).control({ method, path, json }, options),
     );
 }

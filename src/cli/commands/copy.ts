@@ -1,9 +1,9 @@
 /** `kontiki copy`. */
-import { type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
+import { type Command, Option, parsed, repeatable, replicaCount } from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError, UserError } from "../../client/cluster/errors.js";
-import { addresses, byteCount } from "../../tools/common/input-values.js";
-import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
+import { addresses, byteCount } from "../../tools/common/parse-option-values.js";
+import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./kafka-metadata-users-options.js";
 
 interface Given extends ClusterOptions, StoredUsersOptions {
   readonly from?: string;
@@ -95,7 +95,7 @@ export function copyCommand(program: Command): void {
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
       const users = await storedUsersOf(given);
-      const { runCopy } = await import("../command-runners/copy.js");
+      const { runCopy } = await import("../command-runners/copy-between-clusters.js");
       command.aimSuggestionsAt(null); // only errors identify which cluster a suggested command should target
       await runCopy(from, given, { ...given, topics, exclude, groups, users }).catch((error: unknown) => {
         if (error instanceof UserError && error.cluster !== null)
@@ -110,7 +110,7 @@ export function copyCommand(program: Command): void {
  * @throws UsageError, SettingsError
  */
 async function sourceOf({ from, fromConfig }: Given): Promise<ClusterOptions> {
-  const { openClientFile } = await import("../connect/client-options.js");
+  const { openClientFile } = await import("../connect/apply-client-config-file.js");
   const clientFile = fromConfig === undefined ? undefined : openClientFile(fromConfig);
   const bootstrap = from ?? clientFile?.bootstrap("");
   if (bootstrap) return { bootstrap, ...(clientFile && { clientFile }) };

@@ -1,8 +1,8 @@
 /** `kontiki dead-letters`. */
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
-import { type Command, integerBetween, repeatable } from "../command-line.js";
+import { type Command, integerBetween, repeatable } from "../shared-command-helpers.js";
 import type { ListOptions } from "../../tools/dead-letters/list.js";
-import { type RegistryOptions, registryOptions } from "./registry-options.js";
+import { type RegistryOptions, registryOptions } from "./schema-registry-options.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/progress-line.js";
 
@@ -36,7 +36,7 @@ export function deadLettersCommands(program: Command): void {
     "read",
     async (client, group: string, options: ListOptions & RegistryOptions & { readonly decode: boolean }) => {
       const { listLetters } = await import("../../tools/dead-letters/list.js");
-      const { withRegistryIfAny } = await import("../connect/registry.js");
+      const { withRegistryIfAny } = await import("../connect/open-schema-registry.js");
       const run = (registry: RegistryClient | null) =>
         withProgress((line) => listLetters(client, group, options, line, registry));
       return options.decode ? withRegistryIfAny(client, options, run) : run(null);

@@ -1,12 +1,20 @@
 /** `kontiki dev`. */
-import { environment, printError } from "../../platform/host/process/process.js";
-import { type Command, count, integerBetween, offering, Option, parsed, repeatable } from "../command-line.js";
-import type { ControlledOptions } from "../dev/test-cluster.js";
-import type { DevOptions } from "../dev/dev.js";
+import { environment, printError } from "../../platform/host/process/args-env-stdio.js";
+import {
+  type Command,
+  count,
+  integerBetween,
+  offering,
+  Option,
+  parsed,
+  repeatable,
+} from "../shared-command-helpers.js";
+import type { ControlledOptions } from "../dev/http-controlled-test-cluster.js";
+import type { DevOptions } from "../dev/run-local-cluster.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { intendedCommand } from "../dev/npm-start.js";
-import { duration } from "../options.js";
-import { oneOf } from "../../tools/common/input-values.js";
+import { intendedCommand } from "../dev/npm-swallowed-options.js";
+import { duration } from "../option-value-parsers.js";
+import { oneOf } from "../../tools/common/parse-option-values.js";
 
 export function devCommand(program: Command): void {
   const dev = program.command("dev");
@@ -91,11 +99,11 @@ export function devCommand(program: Command): void {
       if (advice() !== "") printError(`note: ${advice()}`);
       if ("control" in options) {
         const hasData = dev.getOptionValueSource("data") === "cli";
-        return (await import("../dev/test-cluster.js")).runControlled(options, { hasData });
+        return (await import("../dev/http-controlled-test-cluster.js")).runControlled(options, { hasData });
       }
       for (const name of ["clock", "host", "idle"])
         if (name in options) throw new UsageError(`--${name}: applies only to a test cluster: add --control PORT`);
-      await (await import("../dev/dev.js")).runDev(options);
+      await (await import("../dev/run-local-cluster.js")).runDev(options);
     });
 }
 

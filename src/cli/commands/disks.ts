@@ -1,7 +1,7 @@
 /** `kontiki disks`. */
-import { type Command, numberFromZero } from "../command-line.js";
+import { type Command, numberFromZero } from "../shared-command-helpers.js";
 import { withProgress } from "../output/progress-line.js";
-import { note } from "../output/note.js";
+import { note } from "../output/stderr-messages.js";
 
 export function disksCommands(program: Command): void {
   const disks = program.command("disks").description("List broker disks, and replace a failed disk");

@@ -1,10 +1,10 @@
 /** `kontiki explain`. */
-import type { Subject } from "../../protocol/reports/explanation.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { Command } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
+import type { Subject } from "../../protocol/reports/diagnosis-types.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { Command } from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MAX } from "../../tools/common/input-values.js";
+import { INT32_MAX } from "../../tools/common/parse-option-values.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const EXIT_CODES =
@@ -47,7 +47,7 @@ export function explainCommands(program: Command): void {
 async function explained(client: KafkaClient, subject: Subject, bootstrap: string) {
   const [{ advised }, { explanationResult }] = await Promise.all([
     import("../../tools/explain/explain.js"),
-    import("../../tools/explain/text.js"),
+    import("../../tools/explain/format-diagnosis.js"),
   ]);
   return explanationResult(await advised(client, subject, bootstrap));
 }

@@ -1,10 +1,10 @@
 /** `kontiki topics give-up`, which accepts data loss to bring a partition back online. */
-import { type Command, integerBetween } from "../command-line.js";
+import { type Command, integerBetween } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { typedYes } from "../output/confirm.js";
 import type { Ask } from "../../tools/common/prompts-and-progress.js";
-import { printLine } from "../output/note.js";
+import { printLine } from "../output/stderr-messages.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 interface Given {
@@ -35,7 +35,8 @@ export function giveUpCommand(topics: Command): void {
         firstOffset: firstOffset ?? null,
         ask: dryRun === true ? null : yes === true ? shown : typedYes,
       };
-      return async (client) => (await import("../../tools/give-up/give-up.js")).giveUp(client, partitions, options);
+      return async (client) =>
+        (await import("../../tools/give-up/accept-partition-data-loss.js")).giveUp(client, partitions, options);
     });
 }
 

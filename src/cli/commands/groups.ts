@@ -1,15 +1,15 @@
 /** `kontiki groups`. */
-import { forPeople } from "../../platform/host/untrusted-text.js";
-import { printBytes } from "../../platform/host/process/process.js";
-import { type Command, offering, Option, parsed, repeatable, repeated } from "../command-line.js";
+import { forPeople } from "../../platform/host/output-injection-guard.js";
+import { printBytes } from "../../platform/host/process/args-env-stdio.js";
+import { type Command, offering, Option, parsed, repeatable, repeated } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { javaDuration, place } from "../options.js";
-import { startAt, type StartAt } from "../../tools/common/input-values.js";
+import { javaDuration, place } from "../option-value-parsers.js";
+import { startAt, type StartAt } from "../../tools/common/parse-option-values.js";
 import { typedYes } from "../output/confirm.js";
-import { note } from "../output/note.js";
+import { note } from "../output/stderr-messages.js";
 import { settings } from "./topics.js";
 
 interface ResetGiven {
@@ -46,7 +46,9 @@ export function groupsCommands(program: Command): void {
     .command("list")
     .description("List consumer groups, share groups and streams groups")
     .examples("kontiki groups list")
-    .onCluster("read", async (client) => (await import("../../tools/groups/show.js")).listGroups(client, note));
+    .onCluster("read", async (client) =>
+      (await import("../../tools/groups/list-and-describe.js")).listGroups(client, note),
+    );
   groups
     .command("describe <group>")
     .summary("Show committed offsets, lag and members of a group")
@@ -56,7 +58,7 @@ export function groupsCommands(program: Command): void {
     .option("--members", "List all members and their assignments instead of the partitions")
     .examples("kontiki groups describe billing", "kontiki groups describe billing --members")
     .onCluster("read", async (client, group: string, options: { readonly members?: boolean }) =>
-      (await import("../../tools/groups/show.js")).describeGroup(client, group, options),
+      (await import("../../tools/groups/list-and-describe.js")).describeGroup(client, group, options),
     );
 
   groups

@@ -1,5 +1,5 @@
 /** `kontiki lab`. */
-import { type Command, integerBetween, timeOption } from "../command-line.js";
+import { type Command, integerBetween, timeOption } from "../shared-command-helpers.js";
 
 interface Given {
   readonly members: number;
@@ -28,7 +28,7 @@ export function labCommands(program: Command): void {
     .examples("kontiki lab old-consumer", "kontiki lab old-consumer --members 20 --partitions 100")
     .action(async (given: Given) => {
       const { members, partitions, session: sessionMs, zookeeper = null, json = false } = given;
-      const { oldConsumerLab } = await import("../command-runners/old-consumer.js");
+      const { oldConsumerLab } = await import("../command-runners/zookeeper-consumer-rebalance-demo.js");
       await oldConsumerLab({ members, partitions, sessionMs, zookeeper, json });
     });
 }

@@ -1,8 +1,8 @@
 /** `kontiki node`. */
-import { environment } from "../../platform/host/process/process.js";
-import { logFormat } from "../../platform/host/logging/log-format.js";
+import { environment } from "../../platform/host/process/args-env-stdio.js";
+import { logFormat } from "../../platform/host/logging/log-format-setting.js";
 import type { LogLevel } from "../../platform/host/logging/logger.js";
-import { type Command, repeatable } from "../command-line.js";
+import { type Command, repeatable } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export function nodeCommand(program: Command): void {
@@ -17,7 +17,7 @@ export function nodeCommand(program: Command): void {
     .action(async ({ config }: { config?: readonly string[] }) => {
       const { nodeSettings, settingsSource } = await import("../../node/load-settings.js");
       const { applyMemoryLimit } = await import("../../node/memory-limit.js");
-      const { takeOverFirst } = await import("../takeover/before-start.js");
+      const { takeOverFirst } = await import("../takeover/node-startup-hook.js");
       const files = config ?? null;
       checkLogFormat();
       const source = settingsSource(files, environment());

@@ -9,10 +9,10 @@ import {
   repeated,
   replicaCount,
   timeOption,
-} from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
-import { positiveDuration } from "../options.js";
-import { byteCount, oneOf } from "../../tools/common/input-values.js";
+} from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
+import { positiveDuration } from "../option-value-parsers.js";
+import { byteCount, oneOf } from "../../tools/common/parse-option-values.js";
 import { acks, type PerfOptions, rate, recordCount, size, testName, TESTS } from "../../tools/perf/options.js";
 import { settings } from "./topics.js";
 

@@ -1,9 +1,9 @@
 /** `kontiki produce`. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
-import { type Command, Option, parsed, repeatable, repeated } from "../command-line.js";
-import { moment, separator, subjectAndVersion } from "../options.js";
-import { registryOptions } from "./registry-options.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-values.js";
+import { type Command, Option, parsed, repeatable, repeated } from "../shared-command-helpers.js";
+import { moment, separator, subjectAndVersion } from "../option-value-parsers.js";
+import { registryOptions } from "./schema-registry-options.js";
 import type { ProduceWords } from "../command-runners/produce.js";
 
 export function produceCommand(program: Command): void {

@@ -1,5 +1,5 @@
 /** `kontiki quorum`. */
-import { type Command, repeatable } from "../command-line.js";
+import { type Command, repeatable } from "../shared-command-helpers.js";
 
 const WHEN = `
 Use this command only as a last resort, when a majority of the voters have
@@ -44,7 +44,7 @@ export function quorumCommands(program: Command): void {
       const { config = null, data = null, dryRun = false, yes = false, json = false } = given;
       const { recover } = await import("../../tools/voters/recover-quorum.js");
       const { typedYes } = await import("../output/confirm.js");
-      const { inWorld, show } = await import("../run-command.js");
+      const { inWorld, show } = await import("../run-cluster-command.js");
       const disk = { root: "/", syncClass: "raft" } as const;
       await show({ json }, await inWorld((world) => recover(world, { config, data, dryRun, yes }, typedYes), disk));
     });

@@ -1,6 +1,6 @@
 /** `kontiki quotas`. */
 import type { QuotaEntity } from "../../client/admin/quotas.js";
-import { type Command, Option, parsed } from "../command-line.js";
+import { type Command, Option, parsed } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { QUOTAS, quotaValues, type TypedQuotas } from "../../tools/access/quota-kinds.js";
 

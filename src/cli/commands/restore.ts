@@ -1,11 +1,11 @@
 /** `kontiki restore`. */
-import { PARTS } from "../../tools/backup/parts.js";
+import { PARTS } from "../../tools/backup/include-exclude-options.js";
 import type { runRestore } from "../command-runners/restore.js";
 import { addStoreOptions } from "./backup-store-options.js";
-import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
+import { type Command, parsed, repeatable, replicaCount } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { moment } from "../options.js";
-import { byteCount } from "../../tools/common/input-values.js";
+import { moment } from "../option-value-parsers.js";
+import { byteCount } from "../../tools/common/parse-option-values.js";
 import { fromStore, partsOf, topicsOf } from "./backup.js";
 
 type Given = Omit<Parameters<typeof runRestore>[0], "topics"> & { readonly topic?: readonly string[] };

@@ -1,7 +1,7 @@
 /** `kontiki revive`. */
-import { bootstrapOption, type Command, parsed } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
-import { nodeIds } from "../../tools/common/input-values.js";
+import { bootstrapOption, type Command, parsed } from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
+import { nodeIds } from "../../tools/common/parse-option-values.js";
 
 export function reviveCommand(program: Command): void {
   program
@@ -15,8 +15,8 @@ export function reviveCommand(program: Command): void {
     .json()
     .examples("kontiki revive", "kontiki revive 2 --bootstrap localhost:19092")
     .action(async (nodes: readonly number[] | undefined, options: ClusterOptions) => {
-      const { revive } = await import("../dev/revive.js");
-      const { show } = await import("../run-command.js");
+      const { revive } = await import("../dev/revive-node-command.js");
+      const { show } = await import("../run-cluster-command.js");
       await show(options, await revive(options.bootstrap, nodes ?? null));
     });
 }

@@ -1,11 +1,18 @@
 /** `kontiki scale`. */
-import type { Address } from "../../client/cluster/kafka-client.js";
-import { type Command, Option, parsed, repeatable, throttleOption, waitForNodesOption } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
+import type { Address } from "../../client/cluster/single-broker-client.js";
+import {
+  type Command,
+  Option,
+  parsed,
+  repeatable,
+  throttleOption,
+  waitForNodesOption,
+} from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { addresses, nodeIds } from "../../tools/common/input-values.js";
-import { printLine } from "../output/note.js";
-import type { WantedLogDirs } from "../../tools/scale/removed-log-dirs.js";
+import { addresses, nodeIds } from "../../tools/common/parse-option-values.js";
+import { printLine } from "../output/stderr-messages.js";
+import type { WantedLogDirs } from "../../tools/scale/log-dir-removal-check.js";
 
 interface Given extends ClusterOptions {
   readonly before?: boolean;
@@ -83,7 +90,7 @@ export function scaleCommand(program: Command): void {
         const { checkSettings } = await import("../../node/load-settings.js");
         for (const text of given.settings) checkSettings(text);
       }
-      const { runUnconnected } = await import("../run-command.js");
+      const { runUnconnected } = await import("../run-cluster-command.js");
       const { scale } = await import("../../tools/scale/scale.js");
       const options = {
         ...given,

@@ -1,10 +1,10 @@
 /** `kontiki schemas`. */
 import { LEVELS } from "../../protocol/schemas/compatibility-levels.js";
-import { oneOf } from "../../tools/common/input-values.js";
-import { schemaReference } from "../../tools/common/subject-values.js";
-import { type Command, count, numberFromZero, parsed, repeated } from "../command-line.js";
+import { oneOf } from "../../tools/common/parse-option-values.js";
+import { schemaReference } from "../../tools/common/parse-schema-subjects.js";
+import { type Command, count, numberFromZero, parsed, repeated } from "../shared-command-helpers.js";
 import type { DeleteGiven, FileGiven, Given, ShowGiven } from "../command-runners/schemas.js";
-import { registryOptions } from "./registry-options.js";
+import { registryOptions } from "./schema-registry-options.js";
 
 const runs = () => import("../command-runners/schemas.js");
 

@@ -1,7 +1,7 @@
 /** `kontiki status`. */
-import type { Command } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
-import { note } from "../output/note.js";
+import type { Command } from "../shared-command-helpers.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
+import { note } from "../output/stderr-messages.js";
 
 export function statusCommand(program: Command): void {
   program

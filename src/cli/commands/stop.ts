@@ -1,7 +1,7 @@
 /** `kontiki stop`. */
-import { type Command, parsed, repeatable, timeOption } from "../command-line.js";
-import { addresses } from "../../tools/common/input-values.js";
-import type { StopOptions } from "../dev/stop.js";
+import { type Command, parsed, repeatable, timeOption } from "../shared-command-helpers.js";
+import { addresses } from "../../tools/common/parse-option-values.js";
+import type { StopOptions } from "../dev/stop-node-command.js";
 
 export function stopCommand(program: Command): void {
   program
@@ -25,5 +25,5 @@ export function stopCommand(program: Command): void {
     )
     .overrides("--at", "--config")
     .examples("kontiki stop --config server.properties", "kontiki stop --at localhost:8080 --wait 5m")
-    .action(async (options: StopOptions) => (await import("../dev/stop.js")).stopNode(options));
+    .action(async (options: StopOptions) => (await import("../dev/stop-node-command.js")).stopNode(options));
 }

@@ -1,7 +1,7 @@
 /** `kontiki takeover`. */
 import { commaList } from "../../platform/format/lists.js";
-import { nodeIds } from "../../tools/common/input-values.js";
-import { type Command, parsed, repeatable } from "../command-line.js";
+import { nodeIds } from "../../tools/common/parse-option-values.js";
+import { type Command, parsed, repeatable } from "../shared-command-helpers.js";
 import type { DirectoryOptions, TakeoverFlags } from "../takeover/flags.js";
 
 const HOW = `
@@ -51,7 +51,7 @@ export function takeoverCommands(program: Command): void {
       "kontiki takeover --config server.properties",
       "kontiki takeover --config server.properties --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093",
     )
-    .action(async (given: TakeoverFlags) => (await import("../takeover/run.js")).runTakeover(given));
+    .action(async (given: TakeoverFlags) => (await import("../takeover/run-takeover-command.js")).runTakeover(given));
   withConfig(takeover.command("undo"))
     .summary("Roll back to Kafka")
     .description(

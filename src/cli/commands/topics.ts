@@ -1,17 +1,25 @@
 /** `kontiki topics`. */
 import type { AlterOptions } from "../../tools/cluster/topics.js";
-import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
+import {
+  type Command,
+  count,
+  parsed,
+  repeatable,
+  repeated,
+  replicaCount,
+  throttleOption,
+} from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { type Moment, withDay } from "../../platform/format/times.js";
-import { wallMs } from "../../platform/host/disk/input-file.js";
+import { wallMs } from "../../platform/host/disk/read-user-file.js";
 import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-topic-plan.js";
 import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
-import { nodeIds } from "../../tools/common/input-values.js";
+import { nodeIds } from "../../tools/common/parse-option-values.js";
 import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/progress-line.js";
-import { note } from "../output/note.js";
-import type { ClusterOptions } from "../run-command.js";
+import { note } from "../output/stderr-messages.js";
+import type { ClusterOptions } from "../run-cluster-command.js";
 import { giveUpCommand } from "./give-up.js";
 
 const DELAYED_DELETION =

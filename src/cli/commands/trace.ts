@@ -1,7 +1,7 @@
 /** `kontiki trace`. */
-import { type Command, timeOption } from "../command-line.js";
+import { type Command, timeOption } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { duration, latency } from "../options.js";
+import { duration, latency } from "../option-value-parsers.js";
 import { withProgress } from "../output/progress-line.js";
 
 const FOR_MAX_MS = 600_000;
@@ -37,7 +37,7 @@ GC and WORK show the time that the node spent on garbage collection and on other
     .addOption(timeOption("--for <time>", "Duration of the trace", "30s", traceTime))
     .examples("kontiki trace slow", "kontiki trace slow --over 50ms --for 2m")
     .onCluster("nothing", async (client, { over: overMs, for: forMs }: { over: number; for: number }) => {
-      const { traceSlow } = await import("../../tools/trace/slow.js");
+      const { traceSlow } = await import("../../tools/trace/slow-requests.js");
       return traceSlow(client, { overMs, forMs }, (run) => withProgress(run));
     });
 }

@@ -1,9 +1,16 @@
 /** `kontiki transactions`. */
-import { type Command, integerBetween, numberFromZero, parsed, repeatable, repeated } from "../command-line.js";
+import {
+  type Command,
+  integerBetween,
+  numberFromZero,
+  parsed,
+  repeatable,
+  repeated,
+} from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { duration } from "../options.js";
+import { duration } from "../option-value-parsers.js";
 import { confirmation } from "../output/confirm.js";
-import { note } from "../output/note.js";
+import { note } from "../output/stderr-messages.js";
 import type { TransactionFilters } from "../../client/admin/transactions.js";
 
 /** Producer ids and offsets are longs. */

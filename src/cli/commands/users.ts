@@ -1,8 +1,8 @@
 /** `kontiki users`. */
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
 import type { PasswordSource } from "../new-password.js";
-import { type Command, integerBetween, parsed } from "../command-line.js";
-import { oneOf } from "../../tools/common/input-values.js";
+import { type Command, integerBetween, parsed } from "../shared-command-helpers.js";
+import { oneOf } from "../../tools/common/parse-option-values.js";
 
 interface PasswordGiven extends PasswordSource {
   readonly mechanism?: ScramMechanism;

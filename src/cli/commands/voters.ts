@@ -1,10 +1,10 @@
 /** `kontiki voters`. */
-import type { Address } from "../../client/cluster/kafka-client.js";
-import { type Command, numberFromZero, parsed, waitForNodesOption } from "../command-line.js";
+import type { Address } from "../../client/cluster/single-broker-client.js";
+import { type Command, numberFromZero, parsed, waitForNodesOption } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { directoryId } from "../options.js";
-import { addresses, nodeIds } from "../../tools/common/input-values.js";
-import { note } from "../output/note.js";
+import { directoryId } from "../option-value-parsers.js";
+import { addresses, nodeIds } from "../../tools/common/parse-option-values.js";
+import { note } from "../output/stderr-messages.js";
 
 export function votersCommands(program: Command): void {
   const voters = program

@@ -1,6 +1,6 @@
 /** Handles one Tab completion request from a shell. */
-import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/process.js";
-import type { Command } from "../command-line.js";
+import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/args-env-stdio.js";
+import type { Command } from "../shared-command-helpers.js";
 import { type Candidate, type Place, placeOf } from "./cursor-context.js";
 import { candidateLines, type Request } from "./shells.js";
 import { splitWords } from "./split-words.js";
@@ -32,9 +32,9 @@ async function candidatesAt(
     values.get(name),
   );
   if (expected.kind === "files" || expected.kind === "folders") return [];
-  const { namesInCluster } = await import("./cluster-names.js");
+  const { namesInCluster } = await import("./topic-group-subject-names.js");
   const [registry = "", registryCa] = [values.get("registry"), values.get("registryCa")];
-  const { openClientFile } = await import("../connect/client-options.js");
+  const { openClientFile } = await import("../connect/apply-client-config-file.js");
   const clientFile = config === undefined ? undefined : openClientFile(homePath(config));
   const options = {
     registry,

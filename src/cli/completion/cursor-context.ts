@@ -2,8 +2,8 @@
  * Determines the valid completions at the cursor from the command definitions. A value's kind is inferred from its
  * choices or its name (`<file>`, `<dir>`, `--topic`, `<group>`), so new commands need no changes here.
  */
-import type { Argument, Command, Option } from "../command-line.js";
-import type { Reader } from "../../tools/common/input-values.js";
+import type { Argument, Command, Option } from "../shared-command-helpers.js";
+import type { Reader } from "../../tools/common/parse-option-values.js";
 
 export interface Candidate {
   readonly word: string;

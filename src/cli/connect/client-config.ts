@@ -10,21 +10,21 @@
  * Unsupported settings are rejected if ignoring them would make the connection less secure.
  */
 import { loadClientSettings } from "../../node/load-settings.js";
-import { tlsIdentity } from "../../node/security/tls-security.js";
-import { decodeText } from "../../platform/base/text-file.js";
-import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { absolutePath } from "../../platform/host/process/process.js";
+import { tlsIdentity } from "../../node/security/listener-tls-settings.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
+import { absolutePath } from "../../platform/host/process/args-env-stdio.js";
 import { type LoginModule, readJaas } from "../../protocol/security/jaas.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { SettingsError } from "../../node/settings.js";
-import { addressText } from "../../platform/world/address.js";
-import { addresses } from "../../tools/common/input-values.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import { addresses } from "../../tools/common/parse-option-values.js";
 import { UNSUPPORTED_TLS, unusedNames } from "./client-setting-categories.js";
-import { type ClientSettings, readClientProperties, tlsValue, withJavaNames } from "./librdkafka.js";
-import { isNodeFile, nodeFile } from "./node-settings.js";
-import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
+import { type ClientSettings, readClientProperties, tlsValue, withJavaNames } from "./librdkafka-config-translation.js";
+import { isNodeFile, nodeFile } from "./options-from-node-config.js";
+import type { Address, ClientSecurity } from "../../client/cluster/single-broker-client.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -34,7 +34,7 @@ const IMPLIED = anyOf(`enable.ssl.certificate.verification=true partitioner=murm
   partitioner.class=*.DefaultPartitioner *serializer=org.apache.kafka.*.String* *serializer=org.apache.kafka.*.Byte*
   auto.offset.reset=earliest auto.offset.reset=smallest auto.offset.reset=beginning`);
 
-/** Settings that apply only to some commands. client-options.ts handles them. */
+/** Settings that apply only to some commands. apply-client-config-file.ts handles them. */
 export const OF_PRODUCERS = anyOf("partitioner partitioner.class partitioner.ignore.keys *.serializer");
 export const OF_CONSUMERS = anyOf("group.* auto.offset.reset partition.assignment.strategy *.deserializer");
 export const OF_REGISTRY = anyOf("schema.registry.* basic.auth.* bearer.auth.*");

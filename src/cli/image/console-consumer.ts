@@ -1,10 +1,10 @@
 /** Translates the options of kafka-console-consumer.sh and reproduces its default output format, without I/O. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
-import type { LineFormat, Printed } from "../../tools/records/line-format.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-values.js";
+import type { LineFormat, Printed } from "../../tools/records/consume-format-string.js";
 import type { Given } from "../command-runners/consume.js";
-import { isTrue } from "./script-translations.js";
-import type { Syntax, ToolArguments } from "./tool-arguments.js";
+import { isTrue } from "./kafka-script-translations.js";
+import type { Syntax, ToolArguments } from "./kafka-script-argument-parser.js";
 
 const FORMATTER_OPTIONS: readonly string[] = ["property", "formatter-property"];
 const CLIENT_OPTIONS: readonly string[] = ["consumer-property", "command-property"];

@@ -3,13 +3,13 @@
  * scripts.
  */
 import "../../platform/host/process/launch.js";
-import { commandLine } from "../../platform/host/process/process.js";
-import { fail } from "../command-line.js";
+import { commandLine } from "../../platform/host/process/args-env-stdio.js";
+import { fail } from "../shared-command-helpers.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 async function run([tool = "", ...given]: readonly string[]): Promise<void> {
-  const scripts = () => import("./start-scripts.js");
-  const tools = () => import("./client-tools.js");
+  const scripts = () => import("./start-script-emulation.js");
+  const tools = () => import("./kafka-client-script-emulation.js");
   switch (tool) {
     case "run":
     case "kafka-server-start":

@@ -2,9 +2,9 @@
  * Translates command lines in the syntax of Kafka's scripts and kcat into Kontiki's syntax before they are parsed. A
  * command's own options are never translated, so a native command line is unchanged.
  */
-import type { Command } from "../command-line.js";
-import { ACTIONS, CONNECTION, OPTIONS } from "./options.js";
-import type { Instead, Rule } from "./rules.js";
+import type { Command } from "../shared-command-helpers.js";
+import { ACTIONS, CONNECTION, OPTIONS } from "./option-translation-table.js";
+import type { Instead, Rule } from "./translation-rule-types.js";
 
 /** Options that Kafka's scripts accept before their subcommand. */
 const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config)(=|$)/;

@@ -1,9 +1,9 @@
 /** Asks for confirmation before something is destroyed. */
-import { printError } from "../../platform/host/process/process.js";
-import { standardInput } from "../../platform/host/terminal/standard-input.js";
+import { printError } from "../../platform/host/process/args-env-stdio.js";
+import { standardInput } from "../../platform/host/terminal/stdin-type-detection.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Ask } from "../../tools/common/prompts-and-progress.js";
-import { printLine } from "./note.js";
+import { printLine } from "./stderr-messages.js";
 
 /** @param yes the --yes option, which skips the prompt */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);

@@ -1,8 +1,8 @@
 /** Shows the progress of a long operation: one line that is overwritten on a terminal, or periodic lines otherwise. */
-import { oneLine } from "../../platform/base/terminal-text.js";
-import { errorColumns, overwriteLine, printError, uptimeMs } from "../../platform/host/process/process.js";
+import { oneLine } from "../../platform/base/escape-control-characters.js";
+import { errorColumns, overwriteLine, printError, uptimeMs } from "../../platform/host/process/args-env-stdio.js";
 import type { ProgressLine } from "../../tools/common/prompts-and-progress.js";
-import { note as printNote } from "./note.js";
+import { note as printNote } from "./stderr-messages.js";
 
 const TERMINAL_EVERY_MS = 100;
 const PLAIN_EVERY_MS = 10_000;

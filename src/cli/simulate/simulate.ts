@@ -2,7 +2,7 @@
  * `kontiki simulate`: runs a simulated cluster with faults from one seed or many, and prints how to replay a violation.
  */
 import { SettingsError } from "../../node/settings.js";
-import { decodeText } from "../../platform/base/text-file.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
 import {
   absolutePath,
@@ -16,26 +16,26 @@ import {
   uptimeMs,
   writeTextFile,
   writeTextLines,
-} from "../../platform/host/process/process.js";
-import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../../testing/simulator/faults/fault-injectors.js";
+} from "../../platform/host/process/args-env-stdio.js";
+import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../../testing/simulator/faults/injector-registry.js";
 import { drawPlan, type DrawOptions } from "../../testing/simulator/plan/random-plan.js";
-import { PARTS } from "../../testing/simulator/default-run-parts.js";
-import type { Plan } from "../../testing/simulator/plan/plan.js";
-import { PlanFault, readPlan } from "../../testing/simulator/plan/read.js";
+import { PARTS } from "../../testing/simulator/default-workload-and-invariants.js";
+import type { Plan } from "../../testing/simulator/plan/plan-schema.js";
+import { PlanFault, readPlan } from "../../testing/simulator/plan/read-saved-plan.js";
 import type { RunResult, Violation } from "../../testing/simulator/run-types.js";
 import { type Parts, type Progress, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
-import { shrink } from "../../testing/simulator/shrink.js";
+import { shrink } from "../../testing/simulator/shrink-failing-plan.js";
 import { listed, Tally } from "../../testing/simulator/seed-results-tally.js";
-import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/failover-lesson.js";
-import { Recorder } from "../../testing/simulator/watch/recorder.js";
+import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/failover-demo-plan.js";
+import { Recorder } from "../../testing/simulator/watch/playback-frame-recorder.js";
 import { Workload } from "../../testing/simulator/workload/workload.js";
 import { counted } from "../../platform/base/plurals.js";
-import { errorMessage } from "../../platform/base/cross-realm.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../../tools/common/input-file.js";
 import { LiveLine } from "../output/progress-line.js";
-import { quoted } from "../../platform/format/shell.js";
-import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
+import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./format-results.js";
 
 /** The parsed command-line options. */
 export interface SimulateOptions {
@@ -61,7 +61,7 @@ export interface SimulateOptions {
   /** Record the run, and serve a page that plays it. */
   readonly watch?: boolean;
   readonly port?: number;
-  /** Whether to run the demonstration scenario in simulator/watch/failover-lesson.ts. */
+  /** Whether to run the demonstration scenario in simulator/watch/failover-demo-plan.ts. */
   readonly isLesson?: boolean;
 }
 
@@ -121,7 +121,7 @@ async function runOne(options: SimulateOptions): Promise<void> {
   const title = options.isLesson
     ? LESSON_TITLE
     : `Seed ${plan.seed}: ${counted(plan.nodes, "node")}, ${counted(plan.faults.length, "fault")}.`;
-  const { watch } = await import("./watch.js");
+  const { watch } = await import("./serve-web-playback.js");
   await watch(watcher.recording(result, { title, command: replayCommand(options, plan.seed) }), options);
 }
 

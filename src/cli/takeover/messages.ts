@@ -1,10 +1,10 @@
 /** Messages shared by `kontiki takeover` and the takeover at node startup. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
-import { ACCEPTED, isLossName } from "../../tools/takeover/losses.js";
+import { ACCEPTED, isLossName } from "../../tools/takeover/data-loss-acceptance.js";
 import type { TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import type { OnProgress } from "../../tools/takeover/types.js";
-import { WARNING } from "../../tools/takeover/warnings.js";
+import { WARNING } from "../../tools/takeover/warning-marker-phrases.js";
 
 export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   "taken-over": "taken over",

@@ -2,13 +2,13 @@
  * Runs the takeover before node startup. It uses a temporary thread, so the node retains none of its code or memory.
  */
 import { readHttp, type NodeConfig } from "../../node/config.js";
-import { serveHttp, type HttpServer } from "../../platform/host/http/http.js";
+import { serveHttp, type HttpServer } from "../../platform/host/http/metrics-health-server.js";
 import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
-import { uptimeMs } from "../../platform/host/process/process.js";
+import { uptimeMs } from "../../platform/host/process/args-env-stdio.js";
 import { threadSide } from "../../platform/host/threads/thread.js";
-import { reportLines } from "../../tools/takeover/plan/report.js";
-import { cameLaterHere, takeOverHere } from "./on-host.js";
-import type { From } from "./settings-source.js";
+import { reportLines } from "../../tools/takeover/plan/build-takeover-report.js";
+import { cameLaterHere, takeOverHere } from "./run-with-host-io.js";
+import type { From } from "./node-settings-source.js";
 import { DID, isWarning, progressText } from "./messages.js";
 
 export interface ThreadData {
@@ -61,4 +61,4 @@ async function serveProbes({ settings }: NodeConfig, doing: () => string): Promi
 }
 
 const side = threadSide();
-if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // passed by before-start.ts
+if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // passed by node-startup-hook.ts

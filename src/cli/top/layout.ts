@@ -1,6 +1,6 @@
 /** Fits text, graphs and tables into a given terminal width. The output contains no control characters. */
-import { type Cell, cellText, table, width } from "../../platform/base/table.js";
-import type { Graph, Row, Table } from "./page.js";
+import { type Cell, cellText, table, width } from "../../platform/base/terminal-table.js";
+import type { Graph, Row, Table } from "./page-content-model.js";
 
 const BARS = "▁▂▃▄▅▆▇█";
 /** The minimum width to which a text column is truncated. */

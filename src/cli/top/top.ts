@@ -1,21 +1,21 @@
 /**
  * `kontiki top`: the console's views in a terminal.
  *
- *   key ──▶ state.ts ──▶ load.ts ──▶ pages.ts ──▶ frame.ts ──▶ screen
+ *   key ──▶ navigation-state.ts ──▶ fetch-view-data.ts ──▶ build-pages.ts ──▶ render-page.ts ──▶ screen
  */
-import { environment, exit, terminalColumns } from "../../platform/host/process/process.js";
-import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/screen.js";
+import { environment, exit, terminalColumns } from "../../platform/host/process/args-env-stdio.js";
+import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/full-screen-mode.js";
 import type { Timer } from "../../platform/world/clock.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
-import { type ClusterOptions, show, withCluster } from "../run-command.js";
-import { addresses } from "../../tools/common/input-values.js";
+import { ConnectionPool, type Lease } from "../../client/cluster/connection-pool.js";
+import { type ClusterOptions, show, withCluster } from "../run-cluster-command.js";
+import { addresses } from "../../tools/common/parse-option-values.js";
 import { ViewCache } from "../../tools/console-views/activity/view-cache.js";
-import { type Content, frame, plainText } from "./frame.js";
-import { HELP_PAGE, load, requestOf } from "./load.js";
-import type { Place } from "./page.js";
-import { initialState, onKey, type Shown, type State } from "./state.js";
+import { type Content, frame, plainText } from "./render-page.js";
+import { HELP_PAGE, load, requestOf } from "./fetch-view-data.js";
+import type { Place } from "./page-content-model.js";
+import { initialState, onKey, type Shown, type State } from "./navigation-state.js";
 
 export interface TopOptions extends ClusterOptions {
   readonly topics?: boolean;

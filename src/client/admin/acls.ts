@@ -1,10 +1,10 @@
 /** Describes, creates and deletes ACLs. A cluster without an authorizer responds with SECURITY_DISABLED. */
 import type { Acl, AclFilter } from "../../protocol/security/acl/acl.js";
-import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/operation.js";
+import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import { DescribeAclsRequest, DescribeAclsResponse } from "../../protocol/wire/messages/29-describe-acls.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../protocol/wire/messages/30-create-acls.js";
 import { DeleteAclsRequest, DeleteAclsResponse } from "../../protocol/wire/messages/31-delete-acls.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 const ANY_CODE = 1;

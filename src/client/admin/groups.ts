@@ -1,5 +1,5 @@
 /** Lists, describes and deletes classic, consumer, share and streams groups. */
-import type { GroupType } from "../../protocol/reports/groups.js";
+import type { GroupType } from "../../protocol/reports/group-view-types.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned } from "../../protocol/wire/internal/version-prefix.js";
@@ -19,7 +19,7 @@ import {
   StreamsGroupDescribeResponse,
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
 import { UNKNOWN_OPERATIONS } from "../cluster/authorized-operations.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 

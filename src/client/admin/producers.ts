@@ -5,7 +5,7 @@ import {
   DescribeProducersRequest,
   DescribeProducersResponse,
 } from "../../protocol/wire/messages/61-describe-producers.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { errorOf } from "../cluster/error-responses.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";

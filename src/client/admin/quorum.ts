@@ -1,14 +1,14 @@
 /** Describes the metadata quorum and changes its voters (KIP-595, KIP-853). Any broker forwards these requests. */
-import type { Uuid } from "../../platform/base/ids.js";
-import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import type { BrokerReport } from "../../protocol/reports/raft-zookeeper-status.js";
 import {
   DescribeCoordinationRequest,
   DescribeCoordinationResponse,
-} from "../../protocol/wire/internal/describe-coordination.js";
+} from "../../protocol/wire/internal/describe-raft-zookeeper-api.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wire/messages/55-describe-quorum.js";
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../protocol/wire/messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "../../protocol/wire/messages/81-remove-raft-voter.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { rejectionOf } from "../cluster/error-responses.js";
 import { type Result, resultOf } from "./results.js";
 

@@ -4,14 +4,17 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held-share-records.js";
+import {
+  DescribeHeldRequest,
+  DescribeHeldResponse,
+} from "../../protocol/wire/internal/describe-inflight-share-records.js";
 import {
   DismissGivenUpRequest,
   DismissGivenUpResponse,
   type GivenUp,
   givenUpFromWire,
   openGivenUp,
-} from "../../protocol/wire/internal/given-up-share-records.js";
+} from "../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
@@ -25,7 +28,7 @@ import {
   DeleteShareGroupOffsetsResponse,
 } from "../../protocol/wire/messages/92-delete-share-group-offsets.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import type { CommittedOffset } from "./committed-offsets.js";

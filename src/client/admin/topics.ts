@@ -1,9 +1,12 @@
 /**
  * Describes, creates and deletes topics, adds partitions, deletes records, and accepts the loss of a partition's data.
  */
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
-import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
+import {
+  GiveUpPartitionRequest,
+  GiveUpPartitionResponse,
+} from "../../protocol/wire/internal/force-partition-recovery-api.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
 import { DeleteTopicsRequest, DeleteTopicsResponse } from "../../protocol/wire/messages/20-delete-topics.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/wire/messages/21-delete-records.js";
@@ -15,11 +18,11 @@ import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
 } from "../../protocol/wire/messages/75-describe-topic-partitions.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
-export { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/give-up-partition.js";
+export { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/force-partition-recovery-api.js";
 
 /** The broker-side timeout. It is below the client's request timeout, so that the response arrives in time. */
 const TIMEOUT_MS = 25_000;

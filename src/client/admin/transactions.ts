@@ -1,6 +1,6 @@
 /** Lists and describes transactions, writes abort markers, and pauses commits for backups. */
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
-import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/internal/backup.js";
+import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/internal/backup-restore-apis.js";
 import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/wire/messages/27-write-txn-markers.js";
 import {
   DescribeTransactionsRequest,
@@ -11,7 +11,7 @@ import {
   ListTransactionsResponse,
 } from "../../protocol/wire/messages/66-list-transactions.js";
 import { Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import type { ProducerState } from "./producers.js";

@@ -11,7 +11,7 @@ import {
   ExportCredentialsResponse,
   ImportCredentialsRequest,
   ImportCredentialsResponse,
-} from "../../protocol/wire/internal/backup.js";
+} from "../../protocol/wire/internal/backup-restore-apis.js";
 import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
@@ -20,7 +20,7 @@ import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
 } from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 

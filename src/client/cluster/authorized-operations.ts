@@ -1,5 +1,5 @@
 /** The operations that a user is authorized to perform on a topic or the cluster, as brokers report them (KIP-430). */
-import { OPERATION_CODES, type Operation } from "../../protocol/security/acl/operation.js";
+import { OPERATION_CODES, type Operation } from "../../protocol/security/acl/operation-and-resource-codes.js";
 
 /** The value that means that authorized operations were not requested or are not reported by the broker. */
 export const UNKNOWN_OPERATIONS = -(2 ** 31);

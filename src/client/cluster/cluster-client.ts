@@ -11,7 +11,7 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/promise-timeout.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -19,12 +19,12 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { type Bootstrap, Connections } from "./connections.js";
 import { nullOnError, inCluster, Retriable, TopicGone } from "./errors.js";
-import { type Address, KafkaClient, type ConnectOptions, userOf } from "./kafka-client.js";
-import { type ClusterDescription, coordinatorOf, describeCluster } from "./lookups.js";
+import { type Address, KafkaClient, type ConnectOptions, userOf } from "./single-broker-client.js";
+import { type ClusterDescription, coordinatorOf, describeCluster } from "./cluster-and-coordinator-discovery.js";
 import { errorOf, permissionFor } from "./error-responses.js";
 import { LONG, type RetryPolicy, retryFor, SHORT } from "./retry.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
-import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
+import { type CommandFormatter, unchangedCommand } from "./connection-error-messages.js";
 
 /** The timeout of a request to a leader. It exceeds the failover time, so a retry can reach the new leader. */
 export const LEADER_REQUEST_MS = 15_000;

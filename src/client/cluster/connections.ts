@@ -2,11 +2,11 @@
  * The connections of a ClusterClient: one for requests that any broker can serve, and one or more to each specific
  * broker. A closed connection is reopened on demand.
  */
-import { Coalesced } from "../../platform/base/coalesced.js";
-import { addressText } from "../../platform/world/address.js";
+import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { Retriable, UserError } from "./errors.js";
-import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./kafka-client.js";
+import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./single-broker-client.js";
 
 export interface Bootstrap {
   readonly reach: ConnectOptions;

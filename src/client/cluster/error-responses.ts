@@ -1,12 +1,12 @@
 /** Converts error responses to UserErrors. Authorization errors include the "kontiki acls add" command to run. */
-import { quoted } from "../../platform/format/shell.js";
-import type { AclOperation } from "../../protocol/security/acl/operation.js";
-import type { ApiName } from "../../protocol/wire/apis.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
+import type { AclOperation } from "../../protocol/security/acl/operation-and-resource-codes.js";
+import type { ApiName } from "../../protocol/wire/supported-apis.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { isRetriable } from "../connection/retriable.js";
 import { Retriable, UserError } from "./errors.js";
-import type { RejectionFault, Permission } from "./faults.js";
-import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
+import type { RejectionFault, Permission } from "./request-failure-causes.js";
+import { type CommandFormatter, unchangedCommand } from "./connection-error-messages.js";
 
 /**
  * The first permission that brokers check for each API that the commands use. A test compares this table with the

@@ -1,7 +1,7 @@
 /** Errors that a user can act on. The class determines whether a retry may help, and `fault` holds the cause. */
-import { isError } from "../../platform/base/cross-realm.js";
+import { isError } from "../../platform/base/cross-realm-type-checks.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { Fault, RejectionFault } from "./faults.js";
+import type { Fault, RejectionFault } from "./request-failure-causes.js";
 
 export class UserError extends Error {
   override readonly name: string = "UserError";

@@ -3,13 +3,13 @@
  * that both sides support, and reauthenticates before its SASL session expires.
  */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
-import type { Message } from "../../protocol/wire/schema.js";
+import type { Message } from "../../protocol/wire/message-declaration-dsl.js";
 import { SaslAuthenticateRequest } from "../../protocol/wire/messages/36-sasl-authenticate.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { Network, Remote } from "../../platform/world/network.js";
 import type { Random } from "../../platform/world/random.js";
-import type { TlsClientOptions } from "../../platform/world/tls.js";
+import type { TlsClientOptions } from "../../platform/world/tls-option-types.js";
 import { BrokerConnection } from "./connection.js";
 import {
   type ReportedState,
@@ -17,7 +17,7 @@ import {
   type Handshake,
   handshake,
   type SupportedVersions,
-} from "./handshake.js";
+} from "./api-versions-handshake.js";
 import { LoginRejected, logIn } from "./sasl-login.js";
 
 const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /** A cache of broker addresses and partition leaders from Metadata responses. */
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import type { Remote } from "../../platform/world/network.js";
 

@@ -8,25 +8,25 @@
  * Records that are sent in one event loop iteration, or while a request is in flight, share a batch. Requests to
  * different leaders are independent. The caller must limit the number of queued records.
  */
-import { Coalesced } from "../../platform/base/coalesced.js";
+import { Coalesced } from "../../platform/base/coalesce-calls.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import { toError } from "../../platform/base/cross-realm.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
+import { toError } from "../../platform/base/cross-realm-type-checks.js";
 import type { CodecName } from "../../protocol/records/batch.js";
-import type { NewRecord } from "../../protocol/records/builder.js";
+import type { NewRecord } from "../../protocol/records/batch-builder.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
-import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
-import type { Infer } from "../../protocol/wire/schema.js";
+import type { Infer } from "../../protocol/wire/message-declaration-dsl.js";
 import { initProducerId, type ProducerId } from "../admin/producers.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { rejectionIn, Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { errorOf, grantAdvice, rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { SHORT } from "../cluster/retry.js";
 import { PAUSE_MS } from "../cluster/topic-leaders.js";
 import { PartitionQueue } from "./partition-queue.js";
-import { USUAL_BATCH_BYTES } from "./limits.js";
+import { USUAL_BATCH_BYTES } from "./topic-limit-checks.js";
 
 const ALL_IN_SYNC = -1;
 const ACKS_MS = 8_000;

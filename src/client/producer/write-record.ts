@@ -1,9 +1,9 @@
 /** Produces a single record for an interactive user. */
-import type { NewRecord } from "../../protocol/records/builder.js";
+import type { NewRecord } from "../../protocol/records/batch-builder.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { TopicLeaders } from "../cluster/topic-leaders.js";
-import { missingPartition, topicLimits, violationOf } from "./limits.js";
+import { missingPartition, topicLimits, violationOf } from "./topic-limit-checks.js";
 import { newProducerId, type Outcome, Producer, type Written } from "./producer.js";
 
 /** The delivery timeout, which is longer than a failover. */

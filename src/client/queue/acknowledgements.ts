@@ -1,7 +1,7 @@
 /** Selects the locks for the next ShareAcknowledge request, and builds its acknowledgement batches. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { ShareAcknowledgeRequest } from "../../protocol/wire/messages/79-share-acknowledge.js";
-import { ACKNOWLEDGE, keyOf, type Lock } from "./lock.js";
+import { ACKNOWLEDGE, keyOf, type Lock } from "./acquisition-lock.js";
 
 type Topics = ShareAcknowledgeRequest["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];

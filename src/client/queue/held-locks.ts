@@ -7,10 +7,10 @@ import type { ShareAcknowledgeResponse } from "../../protocol/wire/messages/79-s
 import type { Timer } from "../../platform/world/clock.js";
 import type { Acknowledgements } from "./acknowledgements.js";
 import { type Rejection, rejectionText } from "./error-messages.js";
-import type { Context } from "./context.js";
-import type { Delivery } from "./deliveries.js";
+import type { Context } from "./worker-loop-context.js";
+import type { Delivery } from "./extract-acquired-records.js";
 import { LockedJob } from "./job.js";
-import { keyOf, Lock, type LockOwner, type Place } from "./lock.js";
+import { keyOf, Lock, type LockOwner, type Place } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
 

@@ -1,8 +1,8 @@
 /** The Job implementation, which combines a record with its acquisition lock. */
-import { errorMessage, isError } from "../../platform/base/cross-realm.js";
+import { errorMessage, isError } from "../../platform/base/cross-realm-type-checks.js";
 import { asBuffer } from "../../protocol/records/batch.js";
-import type { RecordView } from "../../protocol/records/record.js";
-import type { Lock } from "./lock.js";
+import type { RecordView } from "../../protocol/records/record-reader.js";
+import type { Lock } from "./acquisition-lock.js";
 import { checkedDelay, type LoopSettings, retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";

@@ -11,8 +11,8 @@ import {
   ShareGroupHeartbeatResponse,
 } from "../../protocol/wire/messages/76-share-group-heartbeat.js";
 import { brokerError, commandText, connectionError, rejectionText } from "./error-messages.js";
-import type { Brokers } from "./brokers.js";
-import { type Context, Outage } from "./context.js";
+import type { Brokers } from "./broker-connections.js";
+import { type Context, Outage } from "./worker-loop-context.js";
 import { QueueError } from "./queue-error.js";
 
 const REQUEST_MS = 10_000;

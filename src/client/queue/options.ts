@@ -2,9 +2,9 @@
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { DELAY_MAX_MS } from "../../protocol/wire/messages/78-share-fetch.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
-import { readAddress } from "../../platform/world/address.js";
+import { readAddress } from "../../platform/world/host-port-format.js";
 import type { Remote } from "../../platform/world/network.js";
-import type { TlsClientOptions } from "../../platform/world/tls.js";
+import type { TlsClientOptions } from "../../platform/world/tls-option-types.js";
 import { QueueError } from "./queue-error.js";
 import type { QueueOptions, QueueSasl, QueueTls, TakeOptions } from "./types.js";
 

@@ -2,9 +2,9 @@
  * The Queue implementation: any number of worker loops (worker-loop.ts), which share only their settings, and one
  * sender (sender.ts).
  */
-import { errorMessage } from "../../platform/base/cross-realm.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { Loop, type LoopHost } from "./worker-loop.js";
-import { newJob } from "./new-job.js";
+import { newJob } from "./job-to-record.js";
 import { type GivenSettings, loopSettings, NO_GROUP, queueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 import { Sender } from "./sender.js";

@@ -2,17 +2,17 @@
  * Implements `queue.send()` with shared connections and one Producer per topic. Nothing is opened before the first
  * send.
  */
-import { toError } from "../../platform/base/cross-realm.js";
+import { toError } from "../../platform/base/cross-realm-type-checks.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { isDenied, rejectionIn, Retriable, UserError } from "../cluster/errors.js";
 import { errorOf, permissionFor } from "../cluster/error-responses.js";
 import { retryFor } from "../cluster/retry.js";
-import { maxBytesOf, missingPartition } from "../producer/limits.js";
+import { maxBytesOf, missingPartition } from "../producer/topic-limit-checks.js";
 import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
 import type { RecordToWrite } from "../producer/write-record.js";
 import { isPassing } from "./error-messages.js";
-import { Brokers } from "./brokers.js";
-import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./context.js";
+import { Brokers } from "./broker-connections.js";
+import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./worker-loop-context.js";
 import type { LoopHost } from "./worker-loop.js";
 import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";

@@ -10,8 +10,8 @@ import {
   IncrementalAlterConfigsResponse,
 } from "../../protocol/wire/messages/44-incremental-alter-configs.js";
 import { ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import { addressText } from "../../platform/world/address.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import {
   brokerError,
   commandText,
@@ -21,8 +21,8 @@ import {
   type Rejection,
   rejectionText,
 } from "./error-messages.js";
-import type { Brokers } from "./brokers.js";
-import { type Context, Outage } from "./context.js";
+import type { Brokers } from "./broker-connections.js";
+import { type Context, Outage } from "./worker-loop-context.js";
 import { QueueError } from "./queue-error.js";
 
 /** The first ShareFetch version with lock renewal and a strict record limit. */

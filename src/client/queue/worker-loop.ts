@@ -2,24 +2,25 @@
  * A worker loop, which is one member of the share group and yields its jobs.
  *
  * 1. startup-checks.ts checks the cluster, and membership.ts joins the group.
- * 2. sessions.ts keeps a share session (session.ts) with each leader, and fetches as many jobs as prefetch-demand.ts
+ * 2. share-session-scheduler.ts keeps a share session (share-session.ts) with each leader, and fetches as many jobs as
+ *    prefetch-demand.ts
  *    computes.
- * 3. deliveries.ts extracts the jobs, which wait until `next` returns them.
- * 4. lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
+ * 3. extract-acquired-records.ts extracts the jobs, which wait until `next` returns them.
+ * 4. acquisition-lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
  *
  *     new ─▶ open ─▶ draining (the signal has aborted) ─▶ closing (also by break, close() or an error) ─▶ closed
  */
-import { toError } from "../../platform/base/cross-realm.js";
+import { toError } from "../../platform/base/cross-realm-type-checks.js";
 import type { Timer } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import { Brokers } from "./brokers.js";
-import type { Context, LoopWorld } from "./context.js";
+import { Brokers } from "./broker-connections.js";
+import type { Context, LoopWorld } from "./worker-loop-context.js";
 import { type Demand, demandOf, Pace } from "./prefetch-demand.js";
 import { expireIfDue, type Fetched } from "./held-locks.js";
-import type { Lock } from "./lock.js";
+import type { Lock } from "./acquisition-lock.js";
 import { retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
-import { Sessions } from "./sessions.js";
+import { Sessions } from "./share-session-scheduler.js";
 import { prepare } from "./startup-checks.js";
 import type { Job } from "./types.js";
 

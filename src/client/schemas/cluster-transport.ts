@@ -1,9 +1,9 @@
 /** Calls the cluster's built-in schema registry over the Kafka protocol, with the connection's credentials. */
-import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/registry-call.js";
-import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/call-registry.js";
+import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
+import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/schema-registry-tunnel-api.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { SHORT } from "../cluster/retry.js";
 import type { RegistryTransport } from "./transport.js";
 

@@ -4,8 +4,8 @@
  * Each method throws NoRegistry if the cluster has no registry, RegistryResponseError for an error response, and the
  * errors of its transport. `unlessMissing` turns "not found" into null.
  */
-import type { RegistryResponse } from "../../protocol/schemas/registry-call.js";
-import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
+import type { RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
+import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/schema-format-interface.js";
 import { UserError } from "../cluster/errors.js";
 import { hasRegistryCode, NoRegistry, REGISTRY_CODES, RegistryResponseError, unlessMissing } from "./errors.js";
 import * as shapes from "./responses.js";

@@ -1,6 +1,6 @@
 /** Types and validators for registry responses. Responses are untrusted, because a user can specify any server. */
 import { LEVELS, type Level } from "../../protocol/schemas/compatibility-levels.js";
-import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/format.js";
+import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/schema-format-interface.js";
 
 export interface SubjectVersion {
   readonly subject: string;

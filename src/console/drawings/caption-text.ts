@@ -1,6 +1,6 @@
 /** Text fragments for diagram descriptions and captions. */
 import { listed } from "../../platform/format/lists.js";
-import type { Absence, Part, Span } from "../../protocol/reports/quorum.js";
+import type { Absence, Part, Span } from "../../protocol/reports/quorum-view-types.js";
 
 export const ABSENCES: { readonly [absence in Absence]: string } = {
   down: "down",

@@ -1,7 +1,7 @@
 /** Converts a simulation recording into playback steps, with captions that explain what happened and why. */
-import type { Moment } from "../../protocol/reports/quorum.js";
+import type { Moment } from "../../protocol/reports/quorum-view-types.js";
 import type { RecordedFault, Recording } from "../../protocol/reports/simulation-recording.js";
-import { electable } from "./quorum-state.js";
+import { electable } from "./quorum-snapshot-helpers.js";
 import { raftCaptions } from "./raft-captions.js";
 import { capital, type Caption } from "./caption-text.js";
 import { zookeeperCaptions } from "./zookeeper-captions.js";

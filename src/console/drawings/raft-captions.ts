@@ -1,5 +1,5 @@
 /** Captions that describe the changes between two states of a Raft quorum and explain the Raft rule behind each. */
-import type { RaftMoment, RaftState } from "../../protocol/reports/quorum.js";
+import type { RaftMoment, RaftState } from "../../protocol/reports/quorum-view-types.js";
 import { termAt } from "./raft-logs.js";
 import { isCut, majorityOf, votersFor } from "./raft-nodes.js";
 import { type Caption, named } from "./caption-text.js";

@@ -2,8 +2,8 @@
  * Draws the tail of each quorum member's log, aligned by index and labelled by term, and each broker's applied index.
  */
 import { groupBy } from "../../platform/base/group-by.js";
-import type { RaftMoment, RaftNode, RaftState } from "../../protocol/reports/quorum.js";
-import { DRAWN_MAX, notDrawn } from "./node-disc.js";
+import type { RaftMoment, RaftNode, RaftState } from "../../protocol/reports/quorum-view-types.js";
+import { DRAWN_MAX, notDrawn } from "./node-circle.js";
 import {
   box,
   type Key,

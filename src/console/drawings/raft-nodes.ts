@@ -1,6 +1,6 @@
 /** Draws the members of a Raft quorum in a ring, with their roles, terms, votes and partitioned links. */
-import type { RaftMoment, RaftNode } from "../../protocol/reports/quorum.js";
-import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-disc.js";
+import type { RaftMoment, RaftNode } from "../../protocol/reports/quorum-view-types.js";
+import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-circle.js";
 import {
   along,
   arrow,

@@ -1,7 +1,7 @@
 /** Builds each node's role history for the timeline, from a recording or from successive polls of a live cluster. */
-import type { Lane, QuorumView, Span } from "../../protocol/reports/quorum.js";
+import type { Lane, QuorumView, Span } from "../../protocol/reports/quorum-view-types.js";
 import type { Frame } from "../../protocol/reports/simulation-recording.js";
-import { rolesOf } from "./quorum-state.js";
+import { rolesOf } from "./quorum-snapshot-helpers.js";
 
 /** The maximum number of spans kept per node of a live cluster. */
 const SPANS_MAX = 200;

@@ -4,7 +4,7 @@
  * elements use the classes in style.ts.
  *
  *     Moment      ──▶ raft-nodes.ts, raft-logs.ts, zookeeper.ts ──▶ Picture
- *     TimeLine    ──▶ time-line.ts ──▶ Picture
+ *     TimeLine    ──▶ node-role-timeline.ts ──▶ Picture
  *     two Moments ──▶ raft-captions.ts, zookeeper-captions.ts ──▶ captions
  *     Recording   ──▶ playback-steps.ts ──▶ steps
  */

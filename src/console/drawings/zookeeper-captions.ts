@@ -2,7 +2,12 @@
  * Captions that describe the changes between two states of a cluster in ZooKeeper mode and explain the rule behind
  * each.
  */
-import type { Znodes, ZooKeeperBrokerState, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
+import type {
+  Znodes,
+  ZooKeeperBrokerState,
+  ZooKeeperMoment,
+  ZooKeeperServer,
+} from "../../protocol/reports/quorum-view-types.js";
 import type { Caption } from "./caption-text.js";
 
 export function zookeeperCaptions(before: ZooKeeperMoment, moment: ZooKeeperMoment): readonly Caption[] {

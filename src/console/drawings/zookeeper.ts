@@ -3,8 +3,8 @@
  * connected to, and the controller and broker znodes.
  */
 import { listed } from "../../platform/format/lists.js";
-import type { Znodes, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
-import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-disc.js";
+import type { Znodes, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum-view-types.js";
+import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-circle.js";
 import {
   arrow,
   arrowHead,

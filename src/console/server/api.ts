@@ -2,9 +2,9 @@
  * The console's API. It connects to the cluster as a client with the browser user's credentials, so the brokers' ACLs
  * determine what each user can see and change.
  *
- *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of route-table.ts ──▶ responses.ts
+ *   call ──▶ sessions.ts ──▶ per-user-connections.ts ──▶ a route of route-table.ts ──▶ responses.ts
  */
-import { errorMessage } from "../../platform/base/cross-realm.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import type { SessionView } from "../../protocol/reports/console-session.js";
 import { AttemptLog } from "../../protocol/security/sasl/failure-log-limiter.js";
 import { BadCredentials, Retriable, traceOf, UsageError, UserError } from "../../client/cluster/errors.js";
@@ -17,13 +17,13 @@ import {
   type ClusterAccess,
   failure,
   type LogLine,
-} from "../../node/console/api-call.js";
-import { Account } from "./account.js";
-import { type ClientWorld, Dialler } from "./dialler.js";
+} from "../../node/console/worker-message-types.js";
+import { Account } from "./per-user-connections.js";
+import { type ClientWorld, Dialler } from "./broker-connection-options.js";
 import { hostRuleError, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
-import { Query } from "./query.js";
+import { Query } from "./query-parameters.js";
 import { errorResponse, HttpError, viewResponse } from "./responses.js";
-import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route.js";
+import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route-types.js";
 import { Sessions } from "./sessions.js";
 
 /** Limits on concurrent calls. Without authentication, all browsers share one account and only `all` applies. */

@@ -3,11 +3,11 @@ import type { LoginRequest, SessionView } from "../../protocol/reports/console-s
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { nullOnError, BadCredentials, UsageError } from "../../client/cluster/errors.js";
-import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
-import { Account } from "./account.js";
-import type { Dialler } from "./dialler.js";
+import type { ApiSettings, ClusterAccess } from "../../node/console/worker-message-types.js";
+import { Account } from "./per-user-connections.js";
+import type { Dialler } from "./broker-connection-options.js";
 import { HttpError } from "./responses.js";
-import type { ChangeCall } from "./route.js";
+import type { ChangeCall } from "./route-types.js";
 
 /** The password mechanisms, strongest first. A user may have credentials for only one of them. */
 const WITH_PASSWORD = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"] as const;

@@ -8,9 +8,9 @@ import {
   UsageError,
   UserError,
 } from "../../client/cluster/errors.js";
-import { type ApiResponse, failure } from "../../node/console/api-call.js";
-import { UnknownGroup } from "../../tools/groups/coordinator.js";
-import { NotFound } from "./route.js";
+import { type ApiResponse, failure } from "../../node/console/worker-message-types.js";
+import { UnknownGroup } from "../../tools/groups/read-group-state.js";
+import { NotFound } from "./route-types.js";
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 /** Smaller responses fit in one packet without compression. */

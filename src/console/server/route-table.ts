@@ -1,7 +1,7 @@
 /** The table of all routes except `session`, `login` and `logout`. */
-import type { Routes } from "./route.js";
+import type { Routes } from "./route-types.js";
 import { ACCESS_ROUTES } from "./routes/access.js";
-import { CHANGE_ROUTES } from "./routes/changes.js";
+import { CHANGE_ROUTES } from "./routes/topic-and-group-mutations.js";
 import { CLUSTER_ROUTES } from "./routes/cluster.js";
 import { GROUP_ROUTES } from "./routes/groups.js";
 import { RECORD_ROUTES } from "./routes/records.js";

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { sameText } from "../../protocol/security/constant-time-compare.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
-import type { Account } from "./account.js";
-import type { ClientWorld } from "./dialler.js";
+import type { Account } from "./per-user-connections.js";
+import type { ClientWorld } from "./broker-connection-options.js";
 
 export const SESSION_IDLE_MS = 2 * 3_600_000;
 export const SESSION_MAX_MS = 12 * 3_600_000;

@@ -6,9 +6,9 @@
  *   broker ──session──▶ decide(newest image) ──records──▶ decision log ──commit──▶ replay ──▶ feed ──▶ brokers
  */
 import type { Logger } from "../../platform/world/logger.js";
-import type { World } from "../../platform/world/world.js";
-import type { ClusterImage } from "../metadata/cluster-image.js";
-import type { ImageChanges } from "../metadata/image.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { ClusterImage } from "../metadata/image-implementation.js";
+import type { ImageChanges } from "../metadata/image-interfaces.js";
 import type { DecideContext } from "./decide/context.js";
 import { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { FeatureUpgrade } from "./lifecycle/feature-upgrade.js";

@@ -6,17 +6,17 @@
  *     registering ──registered──▶ fenced ──caught up──▶ active ──▶ stopping
  *          ▲                         └────────lost──────────┘
  */
-import type { NodeId } from "../../platform/base/ids.js";
-import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
-import { sessionToken, TokenChecks } from "../metadata/session-token.js";
-import { Reminder } from "../../platform/world/warning-reminder.js";
-import { Signal } from "../../platform/world/signal.js";
-import type { World } from "../../platform/world/world.js";
-import type { AdminCommand, AdminReply, Rejection } from "./admin.js";
-import { AdminCaller } from "./calls/admin-caller.js";
-import type { CallStream, TimeoutKind } from "./calls/call-stream.js";
+import { sessionToken, TokenChecks } from "../metadata/inter-broker-auth-token.js";
+import { Reminder } from "../../platform/world/repeating-warning.js";
+import { Signal } from "../../platform/world/condition-variable.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
+import { AdminCaller } from "./calls/admin-command-forwarder.js";
+import type { CallStream, TimeoutKind } from "./calls/request-multiplexer.js";
 import type {
   BrokerRegistration,
   ConditionReport,
@@ -26,14 +26,14 @@ import type {
   LogEnd,
   SessionState,
   TopicIdPartition,
-} from "./coordination.js";
+} from "./broker-facing-interface.js";
 import { HeartbeatSender } from "./heartbeat-sender.js";
-import type { Membership, SessionPort } from "./membership.js";
+import type { Membership, SessionPort } from "./broker-membership-interface.js";
 import { toOlder } from "./legacy-admin-commands.js";
-import { PeerReports } from "./peer-reports.js";
+import { PeerReports } from "./peer-health-reports.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
 import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
-import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
+import type { BrokerRequest, ControllerResponse, ResponseOf } from "./broker-controller-messages.js";
 
 const REQUEST_MS = 10_000;
 /** The registration timeout in ZooKeeper mode. It can be long, because the lease does not depend on the controller. */

@@ -4,23 +4,23 @@
  * sends the metadata on it.
  */
 import { unreachable } from "../../platform/base/assert.js";
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { RpcStream } from "../../platform/world/rpc.js";
-import type { World } from "../../platform/world/world.js";
-import type { BrokerState, ClusterImage } from "../metadata/cluster-image.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { BrokerState, ClusterImage } from "../metadata/image-implementation.js";
 import { BrokerHeartbeats, type BrokerProgress, type HeartbeatParts } from "./broker-heartbeats.js";
 import { decideInPieces } from "./calls/large-admin-commands.js";
 import { decodeCall, encodeCall, WireError } from "./calls/envelope.js";
-import { PacedStream } from "./calls/paced-stream.js";
-import type { TopicIdPartition } from "./coordination.js";
-import { keepsRegistration } from "./decide/brokers.js";
+import { PacedStream } from "./calls/flow-controlled-stream.js";
+import type { TopicIdPartition } from "./broker-facing-interface.js";
+import { keepsRegistration } from "./decide/broker-lifecycle-records.js";
 import type { DecideContext } from "./decide/context.js";
 import { decideIsr } from "./decide/isr.js";
 import { decideProducerIds } from "./decide/producer-ids.js";
 import { decideConditions } from "./decide/replica-disk-conditions.js";
-import type { Outcome } from "./decision-log.js";
+import type { Outcome } from "./metadata-storage-interface.js";
 import { fromOlder } from "./legacy-admin-commands.js";
-import { unreachableMs } from "./peer-reports.js";
+import { unreachableMs } from "./peer-health-reports.js";
 import type { VoterCommand } from "./quorum-administration.js";
 import {
   checkedRequest,
@@ -28,7 +28,7 @@ import {
   type ControllerAddress,
   type ControllerResponse,
   type RequestOf,
-} from "./wire.js";
+} from "./broker-controller-messages.js";
 
 export interface SessionParts extends HeartbeatParts {
   readonly context: DecideContext;

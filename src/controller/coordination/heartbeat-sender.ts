@@ -3,16 +3,16 @@
  * heartbeats serve as keepalives: they show each side that the other is alive, and their responses are discarded.
  */
 import type { Timer } from "../../platform/world/clock.js";
-import { afterNotingPause } from "../../platform/world/late-timer.js";
+import { afterNotingPause } from "../../platform/world/process-pause-detection.js";
 import { LeaseClock } from "../../platform/world/lease-clock.js";
-import type { World } from "../../platform/world/world.js";
-import type { CallStream } from "./calls/call-stream.js";
-import type { SessionState } from "./coordination.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { CallStream } from "./calls/request-multiplexer.js";
+import type { SessionState } from "./broker-facing-interface.js";
 import { DiskHealth, LogEnds } from "./heartbeat-disk-status.js";
-import type { Membership } from "./membership.js";
-import type { PeerReports } from "./peer-reports.js";
+import type { Membership } from "./broker-membership-interface.js";
+import type { PeerReports } from "./peer-health-reports.js";
 import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
-import type { ResponseOf } from "./wire.js";
+import type { ResponseOf } from "./broker-controller-messages.js";
 
 /** How often the broker checks for something to report, if the lease does not depend on heartbeats. */
 const NEWS_MS = 1_000;

@@ -3,9 +3,9 @@
  * controller close the session. Such commands are therefore sent as extra fields of a known, empty command, for which
  * an older controller returns no results. "give-up" uses this encoding at every level.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { OWN_RECORDS_LEVEL } from "../metadata/records.js";
-import type { AdminCommand, CommandOf, SecurityAlteration } from "./admin.js";
+import type { AdminCommand, CommandOf, SecurityAlteration } from "./admin-command-types.js";
 
 export type OlderCommand =
   | (CommandOf<"reassign-partitions"> & {

@@ -3,9 +3,9 @@
  * feature level, if all nodes are new enough.
  */
 import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
-import type { World } from "../../platform/world/world.js";
-import type { Rejection } from "./admin.js";
-import type { Coordination } from "./coordination.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { Rejection } from "./admin-command-types.js";
+import type { Coordination } from "./broker-facing-interface.js";
 
 const LEVELS = {
   transactions: 2,

@@ -2,9 +2,9 @@
  * Describes the Raft quorum and changes its voters (KIP-595, KIP-853). This is the only coordination interface that
  * exposes terms and voters, and it does not exist in ZooKeeper mode.
  */
-import type { NodeId, Uuid } from "../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
-import type { AdminReply, Rejection } from "./admin.js";
+import type { AdminReply, Rejection } from "./admin-command-types.js";
 
 export interface QuorumAdministration {
   /** The last known controllers. Available even if the quorum is down. */

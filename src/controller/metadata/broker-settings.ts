@@ -1,5 +1,5 @@
 /** All broker settings: Apache Kafka's, the ZooKeeper settings of older Kafka versions, and Kontiki's own. */
-import { KAFKA_SETTINGS, type KafkaRow } from "./kafka-settings.js";
+import { KAFKA_SETTINGS, type KafkaRow } from "./kafka-broker-setting-definitions.js";
 import { KONTIKI_SETTINGS, type OwnRow } from "./kontiki-settings.js";
 import { ZOOKEEPER_SETTINGS, type ZooKeeperRow } from "./zookeeper-settings.js";
 import type { Coordinator, BrokerSetting } from "./setting-layers.js";

@@ -1,7 +1,7 @@
 /** The settings of a client metrics subscription (KIP-714). A subscription exists while any of them is set. */
-import type { MetadataImage } from "./image.js";
+import type { MetadataImage } from "./image-interfaces.js";
 import type { LayeredSetting, SettingValue } from "./setting-layers.js";
-import { normalised } from "./setting-value.js";
+import { normalised } from "./parse-setting-value.js";
 
 export const DEFAULT_PUSH_INTERVAL_MS = 300_000;
 

@@ -3,10 +3,10 @@
  * useful before draining a broker, or until a new broker should be used. A broker counts as cordoned only if all of its
  * online directories are.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { isSamePath } from "../../platform/base/same-path.js";
-import type { MetadataImage } from "./image.js";
-import { listOf } from "./setting-value.js";
+import type { MetadataImage } from "./image-interfaces.js";
+import { listOf } from "./parse-setting-value.js";
 
 export const CORDONED = "cordoned.log.dirs";
 

@@ -3,7 +3,7 @@
  * capped at the number of brokers. A cluster that has grown thus stops creating unreplicated topics, and a cluster that
  * has shrunk can still create topics.
  */
-import type { BrokerImage } from "./image.js";
+import type { BrokerImage } from "./image-interfaces.js";
 
 /**
  * @param expected the initial number of brokers. Topic creation waits for them to register, or else the first broker

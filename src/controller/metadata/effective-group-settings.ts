@@ -10,8 +10,8 @@ import {
   type GroupNumberName,
   type GroupSettingName,
 } from "./group-settings.js";
-import type { MetadataImage } from "./image.js";
-import { normalised } from "./setting-value.js";
+import type { MetadataImage } from "./image-interfaces.js";
+import { normalised } from "./parse-setting-value.js";
 import type { BrokerNumberName, SettingsReader } from "./broker-settings.js";
 
 /** The broker's effective numeric settings. */

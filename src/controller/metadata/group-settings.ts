@@ -2,7 +2,7 @@
  * All group settings (Apache Kafka 4.3: KIP-848, KIP-932, KIP-1071; 4.4: KIP-1191), with the broker settings that
  * provide their defaults and bounds.
  */
-import type { MetadataImage } from "./image.js";
+import type { MetadataImage } from "./image-interfaces.js";
 import {
   brokerLayers,
   layeredValues,
@@ -10,7 +10,7 @@ import {
   type LayeredSetting,
   type SettingValue,
 } from "./setting-layers.js";
-import { normalised, readValue } from "./setting-value.js";
+import { normalised, readValue } from "./parse-setting-value.js";
 import { topicNameFault } from "./topic-name.js";
 import type { NumberName } from "./setting-types.js";
 import type { BrokerNumberName } from "./broker-settings.js";

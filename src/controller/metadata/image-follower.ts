@@ -1,10 +1,10 @@
 /**
  * Builds a broker's metadata image from the snapshots and batches that a controller streams. It never moves backward.
  */
-import { ChangeLog, changesBetween } from "./changes.js";
-import { ClusterImage } from "./cluster-image.js";
-import type { ImageChanges } from "./image.js";
-import type { FeedMessage } from "./publisher.js";
+import { ChangeLog, changesBetween } from "./image-diff.js";
+import { ClusterImage } from "./image-implementation.js";
+import type { ImageChanges } from "./image-interfaces.js";
+import type { FeedMessage } from "./stream-to-brokers.js";
 import { decodeBatch } from "./records.js";
 import { replay } from "./replay.js";
 import { SnapshotLoader } from "./snapshot.js";

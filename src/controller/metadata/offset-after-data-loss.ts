@@ -2,7 +2,7 @@
  * After `kontiki topics give-up` accepts data loss, a partition must not reuse any offset of its lost log. The first
  * new offset is stored as a hidden topic setting, so that it is committed together with the new leader.
  */
-import type { MetadataImage } from "./image.js";
+import type { MetadataImage } from "./image-interfaces.js";
 
 export const firstNewOffsetName = (partition: number): string => `kontiki.first.new.offset.${partition}`;
 

@@ -1,6 +1,6 @@
 /** Finds a broker's replicas that have yet to rejoin their ISR. A rolling restart waits for them before continuing. */
-import type { NodeId } from "../../platform/base/ids.js";
-import type { ClusterImage } from "./cluster-image.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "./image-implementation.js";
 import { conditionOf } from "./replica-disk-condition.js";
 
 export interface OutOfSyncReplicas {

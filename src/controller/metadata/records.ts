@@ -5,10 +5,10 @@
  */
 import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
-import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/ids.js";
-import type { BrokerState, ClusterImage } from "./cluster-image.js";
-import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } from "./image.js";
-import type { PartitionState, ReassignedRow, RowChange } from "./partition-columns.js";
+import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
+import type { BrokerState, ClusterImage } from "./image-implementation.js";
+import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } from "./image-interfaces.js";
+import type { PartitionState, ReassignedRow, RowChange } from "./packed-partition-table.js";
 
 /**
  * The highest feature level that this build supports. Levels gate the formats that older builds cannot read, both in
@@ -34,8 +34,9 @@ export const JOURNAL_LEVEL = 4;
 export const JOURNAL_HALVES_LEVEL = 5;
 
 /**
- * Leaders whose build supports this level accept tail replication frames (protocol/wire/internal/tail-replication.ts).
- * The frames are never stored, so the cluster's level may be lower.
+ * Leaders whose build supports this level accept tail replication frames
+ * (protocol/wire/internal/tail-replication-frames.ts). The frames are never stored, so the cluster's level may be
+ * lower.
  */
 export const TAIL_LEVEL = 5;
 

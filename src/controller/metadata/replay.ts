@@ -3,11 +3,11 @@
  * brokers. A record that violates an invariant halts the node, so that the error does not spread.
  */
 import { assert, unreachable } from "../../platform/base/assert.js";
-import { ChangeLog } from "./changes.js";
-import { configKey, TopicState, type ClusterImage } from "./cluster-image.js";
-import { awaitsFirstStart, type Position } from "./image.js";
+import { ChangeLog } from "./image-diff.js";
+import { configKey, TopicState, type ClusterImage } from "./image-implementation.js";
+import { awaitsFirstStart, type Position } from "./image-interfaces.js";
 import { checkFeatureLevel, endedRegistration, type MetadataRecord } from "./records.js";
-import { PartitionColumns } from "./partition-columns.js";
+import { PartitionColumns } from "./packed-partition-table.js";
 
 /** @param changes collects what the batch has changed */
 export function replay(

@@ -86,7 +86,8 @@ export function violatedConstraints(
 const KAFKA_FETCH_WAIT_MS = 500;
 
 /**
- * Lowers some defaults (kafka-settings.ts) to fit related settings, so that a file written for Kafka works unchanged.
+ * Lowers some defaults (kafka-broker-setting-definitions.ts) to fit related settings, so that a file written for Kafka
+ * works unchanged.
  */
 export function adjustedDefaults(
   value: Read,

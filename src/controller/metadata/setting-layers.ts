@@ -2,9 +2,9 @@
  * Resolves a setting's effective value (KIP-226). In order of precedence: the topic or group override, the dynamic
  * per-broker value, the dynamic cluster-wide value, the node's environment, its file, and the built-in default.
  */
-import type { NodeId } from "../../platform/base/ids.js";
-import type { MetadataImage } from "./image.js";
-import { normalised, type ValueRule } from "./setting-value.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "./image-interfaces.js";
+import { normalised, type ValueRule } from "./parse-setting-value.js";
 
 export type SettingSource = "topic" | "group" | "client-metrics" | "broker" | "cluster" | "static" | "default";
 

@@ -1,5 +1,5 @@
 /** Types that are derived from a settings table, so that reading an unknown name or the wrong type does not compile. */
-import type { ValueRule } from "./setting-value.js";
+import type { ValueRule } from "./parse-setting-value.js";
 
 export interface SettingRow {
   readonly name: string;

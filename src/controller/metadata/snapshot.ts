@@ -8,11 +8,11 @@
 import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
 import { concatBytes } from "../../platform/base/bytes.js";
-import { uuid, type Uuid } from "../../platform/base/ids.js";
-import { ClusterImage, TopicState, type BrokerState } from "./cluster-image.js";
-import type { Position } from "./image.js";
-import { DirectoryTable } from "./directory-table.js";
-import { PartitionColumns, rowLength } from "./partition-columns.js";
+import { uuid, type Uuid } from "../../platform/base/branded-id-types.js";
+import { ClusterImage, TopicState, type BrokerState } from "./image-implementation.js";
+import type { Position } from "./image-interfaces.js";
+import { DirectoryTable } from "./directory-id-table.js";
+import { PartitionColumns, rowLength } from "./packed-partition-table.js";
 import { checkFeatureLevel } from "./records.js";
 
 export const SNAPSHOT_BLOCK_BYTES = 256 << 10;

@@ -1,5 +1,5 @@
 /** All topic settings (Apache Kafka 4.3, Kafka 4.4's dead letters, and Kontiki's own), with their broker synonyms. */
-import type { MetadataImage } from "./image.js";
+import type { MetadataImage } from "./image-interfaces.js";
 import {
   brokerLayers,
   layeredValues,
@@ -8,7 +8,7 @@ import {
   type SettingValue,
   type Synonym,
 } from "./setting-layers.js";
-import { listOf, normalised } from "./setting-value.js";
+import { listOf, normalised } from "./parse-setting-value.js";
 import { internalTopicSettings } from "./topic-name.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
 import type { BrokerSettingName } from "./broker-settings.js";

@@ -1,9 +1,9 @@
 /** A broker's search for the active controller: picks the next controller to try, and explains why none was found. */
-import type { NodeId } from "../../platform/base/ids.js";
-import { missingNodesText, type MissingNode } from "../../platform/world/missing-nodes.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import { missingNodesText, type MissingNode } from "../../platform/world/unreachable-nodes-message.js";
 import type { RpcEnd } from "../../platform/world/rpc.js";
-import { QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
-import type { ControllerAddress, ResponseOf } from "../coordination/wire.js";
+import { QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/stable-error-message-phrases.js";
+import type { ControllerAddress, ResponseOf } from "../coordination/broker-controller-messages.js";
 
 export class ControllerSearch {
   #turn: number;

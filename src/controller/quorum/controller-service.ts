@@ -1,7 +1,7 @@
 /**
  * A controller in Raft mode. It always serves metadata, and acts as the active controller while it is the Raft leader.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { ActiveController, logTopics } from "../coordination/active-controller.js";
 import { MIN_ISR } from "../coordination/decide/configs.js";
 import { decideContext, type ControllerBuild, type OwnSettings } from "../coordination/decide/context.js";
@@ -11,17 +11,17 @@ import { ReachableAddresses } from "../coordination/failure-detector/reachable-a
 import type { RebalanceSettings } from "../coordination/lifecycle/leader-rebalance.js";
 import type { SessionHost } from "../coordination/broker-session-server.js";
 import type { ShutdownQueue } from "../coordination/shutdown/shutdown-queue.js";
-import { SESSION } from "../coordination/wire.js";
-import type { ChangeLog } from "../metadata/changes.js";
-import type { ClusterImage } from "../metadata/cluster-image.js";
-import type { Leadership, MemberStatus, Quorum } from "../raft/quorum.js";
-import { Signal } from "../../platform/world/signal.js";
-import type { World } from "../../platform/world/world.js";
-import { ActiveStats, ControllerEvents } from "./controller-events.js";
-import { changeVoters, describeQuorum, GONE_MS, notActive } from "./voters.js";
+import { SESSION } from "../coordination/broker-controller-messages.js";
+import type { ChangeLog } from "../metadata/image-diff.js";
+import type { ClusterImage } from "../metadata/image-implementation.js";
+import type { Leadership, MemberStatus, Quorum } from "../raft/quorum-interfaces.js";
+import { Signal } from "../../platform/world/condition-variable.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import { ActiveStats, ControllerEvents } from "./operator-events-and-stats.js";
+import { changeVoters, describeQuorum, GONE_MS, notActive } from "./voter-administration.js";
 import { serveFeed } from "./metadata-feed-server.js";
 import { MetadataMachine } from "./metadata-state-machine.js";
-import { serveReports } from "./member-reports.js";
+import { serveReports } from "./collect-member-states.js";
 
 type ControllerSettings = OwnSettings & RebalanceSettings;
 

@@ -1,15 +1,15 @@
 /** Builds the broker's image from any controller's metadata stream, and switches controllers when the stream ends. */
 import { backoffMs } from "../../platform/base/backoff.js";
-import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { ClusterImage } from "../metadata/image-implementation.js";
 import { ImageFollower } from "../metadata/image-follower.js";
-import type { ImageChanges } from "../metadata/image.js";
+import type { ImageChanges } from "../metadata/image-interfaces.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
-import { PacedStream } from "../coordination/calls/paced-stream.js";
-import { FEED } from "../coordination/wire.js";
-import type { FeedMessage } from "../metadata/publisher.js";
+import { PacedStream } from "../coordination/calls/flow-controlled-stream.js";
+import { FEED } from "../coordination/broker-controller-messages.js";
+import type { FeedMessage } from "../metadata/stream-to-brokers.js";
 
 const REDIAL = { firstMs: 20, maxMs: 1_000 };
 /**

@@ -1,9 +1,9 @@
 /** Streams committed metadata to the cluster's nodes. Every controller serves this stream. */
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { MetadataMachine } from "./metadata-state-machine.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
-import { PacedStream } from "../coordination/calls/paced-stream.js";
-import { FEED, type FeedRequest } from "../coordination/wire.js";
+import { PacedStream } from "../coordination/calls/flow-controlled-stream.js";
+import { FEED, type FeedRequest } from "../coordination/broker-controller-messages.js";
 
 export function serveFeed(world: World, machine: MetadataMachine): void {
   world.rpc.serve(FEED, (transport) => {

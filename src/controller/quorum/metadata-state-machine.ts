@@ -4,18 +4,18 @@
  * leadership is lost, the uncommitted image is discarded, and pending outcomes are unknown.
  */
 import { assert } from "../../platform/base/assert.js";
-import { checkImage } from "../metadata/check-image.js";
-import { ChangeLog } from "../metadata/changes.js";
-import { ClusterImage } from "../metadata/cluster-image.js";
-import { Publisher } from "../metadata/publisher.js";
+import { checkImage } from "../metadata/image-invariants.js";
+import { ChangeLog } from "../metadata/image-diff.js";
+import { ClusterImage } from "../metadata/image-implementation.js";
+import { Publisher } from "../metadata/stream-to-brokers.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../metadata/records.js";
 import { replay } from "../metadata/replay.js";
 import { snapshotBlocks, SnapshotLoader } from "../metadata/snapshot.js";
-import type { Leadership, Quorum, StateMachine } from "../raft/quorum.js";
+import type { Leadership, Quorum, StateMachine } from "../raft/quorum-interfaces.js";
 import type { Entry, LogPoint } from "../raft/types.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { Decision } from "../coordination/decide/context.js";
-import type { DecisionLog, Outcome } from "../coordination/decision-log.js";
+import type { DecisionLog, Outcome } from "../coordination/metadata-storage-interface.js";
 
 /** Larger images skip the invariant check, which would block the event loop. Tests and the simulator check any size. */
 const CHECKED_MAX = 10_000;

@@ -3,9 +3,9 @@
  * synchronous, unless there are many entries, large ones, or a snapshot to load.
  */
 import { assert } from "../../platform/base/assert.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { Effect } from "./core/messages.js";
-import type { StateMachine } from "./quorum.js";
+import type { StateMachine } from "./quorum-interfaces.js";
 import type { SnapshotFiles } from "./store/snapshot-files.js";
 import { SLOW_TO_APPLY_BYTES, type Entry, type Index, type LogPoint, type Membership, type Snapshot } from "./types.js";
 

@@ -3,7 +3,7 @@
  * empty disk joins the cluster of any peer that has one. Only if all expected peers report no cluster and the same
  * voter list does the node with the lowest id bootstrap a cluster, which the others then join.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { Hello } from "./wire.js";
 
 export type BootstrapDecision =

@@ -1,12 +1,12 @@
 /** Lets a node with an empty disk join or bootstrap a cluster, as bootstrap-decision.ts decides. */
 import { assert, unreachable } from "../../platform/base/assert.js";
-import { uuidFromBytes, type NodeId } from "../../platform/base/ids.js";
+import { uuidFromBytes, type NodeId } from "../../platform/base/branded-id-types.js";
 import { isExhausted } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { decideBootstrap, type BootstrapRules } from "./bootstrap-decision.js";
-import type { Identity } from "./store/identity.js";
-import { adoptCluster, type OpenedDisk, type DiskOptions } from "./store/open-disk.js";
-import type { ExpectedPeer } from "./quorum.js";
+import type { Identity } from "./store/meta-properties.js";
+import { adoptCluster, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
+import type { ExpectedPeer } from "./quorum-interfaces.js";
 import type { Member, Membership } from "./types.js";
 import type { Hello } from "./wire.js";
 
@@ -39,7 +39,7 @@ export class Bootstrap {
     );
     switch (decision.do) {
       case "wait":
-        this.#conflict = null; // status.ts names the nodes that are missing
+        this.#conflict = null; // describe-quorum-status.ts names the nodes that are missing
         return;
       case "refuse":
         if (decision.reason !== this.#conflict)

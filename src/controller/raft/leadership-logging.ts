@@ -1,6 +1,6 @@
 /** Logs changes of the quorum's leader. */
 import type { Logger } from "../../platform/world/logger.js";
-import type { Leadership } from "./quorum.js";
+import type { Leadership } from "./quorum-interfaces.js";
 
 export function logLeadership(logger: Logger, change: Leadership): void {
   if (change.leader === null) logger.info({ ...change }, "metadata quorum has no leader");

@@ -2,9 +2,9 @@
  * Chooses the target of a leadership transfer, and triggers a transfer if the leader is unreachable. Raft works over a
  * stream opened by either side, but brokers must be able to connect to the active controller.
  */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { Raft } from "./core/state.js";
-import type { Peers } from "./peers.js";
+import type { Peers } from "./peer-connections.js";
 import { memberKey, type Member } from "./types.js";
 import { isCaughtUp } from "./voter-change.js";
 

@@ -1,12 +1,12 @@
 /**
  * Quorum metrics, under both Kontiki's and Kafka's names. Rates and averages are based on the last minute's scrapes.
  */
-import { Recent } from "../../platform/base/recent-totals.js";
-import type { World } from "../../platform/world/world.js";
+import { Recent } from "../../platform/base/counter-rate-samples.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { Raft } from "./core/state.js";
-import type { LogCounters, LogTotals } from "./log-counters.js";
-import { idOf } from "./status.js";
-import { isVoter } from "./members.js";
+import type { LogCounters, LogTotals } from "./append-and-commit-metrics.js";
+import { idOf } from "./describe-quorum-status.js";
+import { isVoter } from "./membership-codec-and-majority.js";
 import type { Index } from "./types.js";
 
 export interface Observed {

@@ -2,13 +2,13 @@
  * Tracks the nodes that may connect: configured peers, quorum members and, with an address template, any node that has
  * an address. The handshakes of connected nodes drive bootstrapping and the addition of learners.
  */
-import { nodeId, type NodeId, type Uuid } from "../../platform/base/ids.js";
-import type { MissingNode } from "../../platform/world/missing-nodes.js";
+import { nodeId, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
+import type { MissingNode } from "../../platform/world/unreachable-nodes-message.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
 import { expectedVoters } from "./bootstrap-decision.js";
-import type { Identity } from "./store/identity.js";
-import { everyone } from "./members.js";
-import type { ExpectedPeer, QuorumConfig } from "./quorum.js";
+import type { Identity } from "./store/meta-properties.js";
+import { everyone } from "./membership-codec-and-majority.js";
+import type { ExpectedPeer, QuorumConfig } from "./quorum-interfaces.js";
 import type { Member, Membership } from "./types.js";
 import { joiningMember } from "./voter-change.js";
 import type { Hello } from "./wire.js";

@@ -1,5 +1,5 @@
 /** Calls that wait until an entry is committed and applied, or until this node stops leading. */
-import type { ChangeResult, ReadPoint } from "./quorum.js";
+import type { ChangeResult, ReadPoint } from "./quorum-interfaces.js";
 import type { Index, LogPoint, Term } from "./types.js";
 
 /** The pending linearizable reads, by id. The Raft core limits their number. */

@@ -2,7 +2,7 @@
  * Basic Raft types. A *term* has at most one leader. An *index* is an entry's position in the log, starting at 1. Index
  * 0 and term 0 precede all entries.
  */
-import type { NodeId, Uuid } from "../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 
 export type Term = number;
 export type Index = number;

@@ -8,9 +8,9 @@
  * used.
  */
 import { makeDirectoryDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
-import type { World } from "../../platform/world/world.js";
-import { readIdentity, type Identity } from "./store/identity.js";
-import { decodeMembership, encodeMembership, everyone } from "./members.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import { readIdentity, type Identity } from "./store/meta-properties.js";
+import { decodeMembership, encodeMembership, everyone } from "./membership-codec-and-majority.js";
 import { SnapshotFiles } from "./store/snapshot-files.js";
 import { RaftStore, readVote, writeVote } from "./store/raft-store.js";
 import { decodeSegmentHead, recordsOf, SEGMENT_HEAD_BYTES } from "./store/store-format.js";

@@ -1,9 +1,9 @@
 /** Validates a voter change and computes the resulting membership, and finds nodes to add as learners (KIP-853). */
-import type { NodeId } from "../../platform/base/ids.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { isSettled } from "./core/membership.js";
 import type { Raft } from "./core/state.js";
-import { everyone, isQuorum } from "./members.js";
-import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum.js";
+import { everyone, isQuorum } from "./membership-codec-and-majority.js";
+import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum-interfaces.js";
 import { memberKey, type Member, type MemberKey, type Membership } from "./types.js";
 import type { Hello } from "./wire.js";
 

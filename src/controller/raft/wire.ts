@@ -4,7 +4,7 @@
  * that reaches the port can send them.
  */
 import { Reader, Writer } from "protobufjs/minimal";
-import { nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/ids.js";
+import { nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { Message } from "./core/messages.js";
 import { ENTRY_KINDS, PAYLOAD_MAX_BYTES, type Entry } from "./types.js";
 

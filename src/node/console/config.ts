@@ -1,10 +1,10 @@
 /** Parses a node's console settings. Startup fails if they would let the console bypass authentication or ACLs. */
 import type { ListenerTls } from "../../protocol/security/listener-security.js";
-import { type Address, isLoopback } from "../addresses.js";
+import { type Address, isLoopback } from "../parse-addresses.js";
 import type { BrokerConfig, ListenerConfig } from "../config.js";
-import { tlsSecurity } from "../security/tls-security.js";
+import { tlsSecurity } from "../security/listener-tls-settings.js";
 import { Settings, SettingsError } from "../settings.js";
-import { isGuarded, isWithin, readWebListener } from "../web-listener.js";
+import { isGuarded, isWithin, readWebListener } from "../http-listener-helpers.js";
 
 export interface ConsoleConfig {
   readonly at: Address;

@@ -1,17 +1,17 @@
 /** The console that a node serves. It connects to the cluster through the node's own listener. */
-import type { HttpServer } from "../../platform/host/http/http.js";
-import { ownAddresses } from "../../platform/host/network/listening.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
-import { addressText } from "../../platform/world/address.js";
+import type { HttpServer } from "../../platform/host/http/metrics-health-server.js";
+import { ownAddresses } from "../../platform/host/network/listener-bind-addresses.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import type { Logger } from "../../platform/world/logger.js";
 import { ANY, readEntry } from "../../protocol/security/acl/acl.js";
-import { plainAddress } from "../../protocol/security/quotas/address.js";
-import { isLoopback } from "../addresses.js";
+import { plainAddress } from "../../protocol/security/quotas/normalize-ip-address.js";
+import { isLoopback } from "../parse-addresses.js";
 import type { BrokerRole } from "../broker-role.js";
 import type { BrokerConfig } from "../config.js";
-import { cannotListen, isEverywhere, ownNames } from "../web-listener.js";
-import type { ClusterAccess } from "./api-call.js";
-import { ApiThread } from "./api-thread.js";
+import { cannotListen, isEverywhere, ownNames } from "../http-listener-helpers.js";
+import type { ClusterAccess } from "./worker-message-types.js";
+import { ApiThread } from "./worker-thread-manager.js";
 import { type ConsoleConfig, LISTENER } from "./config.js";
 import { serveConsole } from "./serve.js";
 

@@ -1,6 +1,6 @@
 /** Host and Origin checks for console requests. They block cross-site requests, including DNS rebinding attacks. */
 import type { WebRequest } from "../../platform/host/http/web-server.js";
-import { plainAddress } from "../../protocol/security/quotas/address.js";
+import { plainAddress } from "../../protocol/security/quotas/normalize-ip-address.js";
 
 export interface Site {
   readonly hasTls: boolean;

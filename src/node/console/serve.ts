@@ -3,12 +3,13 @@
  * starting, and forwards API requests to that thread.
  *
  *   browser ──▶ origin-checks.ts ──▶ dist/page
- *                  └──▶ api-thread.ts ──▶ src/console/server ──Kafka protocol, as the logged-in user──▶ brokers
+ *                  └──▶ worker-thread-manager.ts ──▶ src/console/server ──Kafka protocol, as the logged-in user──▶
+ *                  brokers
  */
 import { createHash } from "node:crypto";
-import type { HttpServer } from "../../platform/host/http/http.js";
-import { pathBeside } from "../../platform/host/process/process.js";
-import { type Encoding, WebFiles } from "../../platform/host/http/web-files.js";
+import type { HttpServer } from "../../platform/host/http/metrics-health-server.js";
+import { pathBeside } from "../../platform/host/process/args-env-stdio.js";
+import { type Encoding, WebFiles } from "../../platform/host/http/static-files.js";
 import {
   BODY_MAX_BYTES,
   serveWeb,
@@ -16,9 +17,9 @@ import {
   type WebRequest,
   type WebResponse,
 } from "../../platform/host/http/web-server.js";
-import type { TlsIdentity } from "../../platform/world/tls.js";
-import type { Address } from "../addresses.js";
-import { type Api, type ApiResponse, type ClusterAccess, failure } from "./api-call.js";
+import type { TlsIdentity } from "../../platform/world/tls-option-types.js";
+import type { Address } from "../parse-addresses.js";
+import { type Api, type ApiResponse, type ClusterAccess, failure } from "./worker-message-types.js";
 import {
   browserAddress,
   hostRejection,

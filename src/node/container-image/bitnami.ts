@@ -1,7 +1,7 @@
 /** Supports the Bitnami image's variables for users and keystores, which are not Kafka settings. */
-import { decodeText } from "../../platform/base/text-file.js";
-import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { listOf } from "../../controller/metadata/setting-value.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
+import { listOf } from "../../controller/metadata/parse-setting-value.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { SettingsError } from "../settings.js";
 import type { Environment, Values } from "./defaults.js";

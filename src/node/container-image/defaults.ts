@@ -2,7 +2,7 @@
  * Adds defaults for the container image's default command, which without any settings runs a single node. Explicit
  * settings are never changed.
  */
-import { listOf } from "../../controller/metadata/setting-value.js";
+import { listOf } from "../../controller/metadata/parse-setting-value.js";
 import { SettingsError } from "../settings.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,16 +2,16 @@
  * Loads the settings for the container image's default command, which replaces the start scripts of Apache's,
  * Confluent's, Bitnami's and wurstmeister's images.
  */
-import { shellOutput, type ShellOutput } from "../../platform/host/process/shell-output.js";
+import { shellOutput, type ShellOutput } from "../../platform/host/process/run-shell-command.js";
 import { settingsSource, type SettingsSource } from "../load-settings.js";
 import { processConfig } from "../process-config.js";
 import { isSettingName, SettingsError, type SettingsReport } from "../settings.js";
-import { applyTakeover } from "../takeover-record.js";
-import { applyEscapes } from "../variable-escapes.js";
+import { applyTakeover } from "../kafka-migration-marker-file.js";
+import { applyEscapes } from "../env-backslash-escapes.js";
 import { addBitnamiStores, addBitnamiUsers, BITNAMI_VARIABLES, bitnamiWarnings } from "./bitnami.js";
 import { withCommandResults } from "./shell-command-variables.js";
 import { addDefaults, addPlaces, type Environment } from "./defaults.js";
-import { type InitialState, topicsToCreate } from "./initial-state.js";
+import { type InitialState, topicsToCreate } from "./initial-topics-and-users.js";
 
 export interface Container {
   readonly environment: Environment;

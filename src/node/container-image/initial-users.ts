@@ -3,9 +3,9 @@
  * password declared this way and applies only a changed password, so that a restart does not undo an administrator's
  * changes.
  */
-import type { SecurityAlteration } from "../../controller/coordination/admin.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
-import { SALT_SECRET } from "../../protocol/security/sasl/users.js";
+import type { SecurityAlteration } from "../../controller/coordination/admin-command-types.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
+import { SALT_SECRET } from "../../protocol/security/sasl/credential-lookup.js";
 import * as scram from "../../protocol/security/scram.js";
 import type { Random } from "../../platform/world/random.js";
 

@@ -1,5 +1,5 @@
 /** The variables that wurstmeister's image runs as shell commands. */
-import type { ShellOutput } from "../../platform/host/process/shell-output.js";
+import type { ShellOutput } from "../../platform/host/process/run-shell-command.js";
 import { SettingsError } from "../settings.js";
 import type { Environment } from "./defaults.js";
 

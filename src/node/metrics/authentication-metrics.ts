@@ -1,6 +1,6 @@
 /** SASL authentication metrics, named like Kafka's exported JMX metrics. Reported only for SASL listeners. */
 import type { AuthenticationCounts } from "../../broker/server/sasl/authentication-counts.js";
-import { samples, type Meter, type MetricType } from "../../platform/world/meter.js";
+import { samples, type Meter, type MetricType } from "../../platform/world/metrics-interface.js";
 
 export function observeAuthentication(meter: Meter, listeners: ReadonlyMap<string, AuthenticationCounts>): void {
   const observe = (name: string, help: string, of: (counts: AuthenticationCounts) => number, type?: MetricType) =>

@@ -3,24 +3,24 @@
  * exporter rules and kafka_exporter. Each value is reported by exactly one node, so sums across nodes are correct.
  */
 import { producerMemory } from "../../broker/log/producers/producer-memory.js";
-import { Recent } from "../../platform/base/recent-totals.js";
+import { Recent } from "../../platform/base/counter-rate-samples.js";
 import type { BrokerListener } from "../../broker/server/broker-listener.js";
-import { quantileMs, type Times } from "../../broker/server/request-times.js";
-import type { BrokerServices } from "../../broker/server/services.js";
-import { API_NAMES } from "../../protocol/wire/apis.js";
+import { quantileMs, type Times } from "../../broker/server/request-latency-histograms.js";
+import type { BrokerServices } from "../../broker/server/api-handler-dependencies.js";
+import { API_NAMES } from "../../protocol/wire/supported-apis.js";
 import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
 import { countReplicas, type ReplicaCounts } from "../../broker/replication/replica-counts.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
-import type { TrafficCounts } from "../../broker/replication/traffic-counters.js";
-import { labelText, samples, type Labels, type MetricType, type Read } from "../../platform/world/meter.js";
+import type { TrafficCounts } from "../../broker/replication/topic-client-traffic-counters.js";
+import { labelText, samples, type Labels, type MetricType, type Read } from "../../platform/world/metrics-interface.js";
 import { observeAuthentication } from "./authentication-metrics.js";
 import { observeCompaction } from "./compaction-metrics.js";
 import { observeDisks } from "./disk-metrics.js";
-import { EndOffsets } from "./end-offsets.js";
+import { EndOffsets } from "./lag-offset-lookup.js";
 import { observeGroups } from "./group-metrics.js";
-import { observeMemory } from "./memory-metrics.js";
+import { observeMemory } from "./memory-budget-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
-import { observeProgress } from "./progress-metrics.js";
+import { observeProgress } from "./replication-progress-metrics.js";
 import { observeQuotas } from "./quota-metrics.js";
 import { observeShareLag } from "./share-lag.js";
 import { observeShare } from "./share-metrics.js";

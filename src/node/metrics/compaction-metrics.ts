@@ -2,7 +2,7 @@
 import { dirtyRatio } from "../../broker/replication/compaction/choose-log.js";
 import type { CompactionState, ReplicaCompaction } from "../../broker/replication/compaction/replica-compaction.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { samples, type Meter, type Scrape } from "../../platform/world/meter.js";
+import { samples, type Meter, type Scrape } from "../../platform/world/metrics-interface.js";
 
 export interface CompactionOptions {
   readonly clock: Pick<Clock, "nowMs">;

@@ -2,9 +2,9 @@
  * Controller metrics, both Kontiki's and Kafka-compatible. For the latter, only the active controller reports values
  * and the others report 0, so both the sum and the maximum across nodes are correct.
  */
-import type { ActiveStats } from "../../controller/quorum/controller-events.js";
-import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
-import type { Meter } from "../../platform/world/meter.js";
+import type { ActiveStats } from "../../controller/quorum/operator-events-and-stats.js";
+import type { ClusterImage } from "../../controller/metadata/image-implementation.js";
+import type { Meter } from "../../platform/world/metrics-interface.js";
 
 interface Counts {
   readonly offline: number;

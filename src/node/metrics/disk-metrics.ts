@@ -2,11 +2,11 @@
  * Log directory metrics: disk space, health, and data deleted to free space. As in Kafka, the label `logdirectory`
  * identifies the directory.
  */
-import type { DiskSpaceState } from "../../broker/log/directory/disk-space.js";
+import type { DiskSpaceState } from "../../broker/log/directory/free-space-levels.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
-import { samples, type Scrape } from "../../platform/world/meter.js";
+import { samples, type Scrape } from "../../platform/world/metrics-interface.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 
 /** The timeout for measuring a disk. A hung disk is omitted instead of blocking the scrape. */
 const DISK_MS = 500;

@@ -5,9 +5,9 @@
  */
 import type { GroupSummary } from "../../broker/groups/describe.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { SampleTable, type Meter, type Scrape } from "../../platform/world/meter.js";
+import { SampleTable, type Meter, type Scrape } from "../../platform/world/metrics-interface.js";
 import { consumerLag } from "../../protocol/records/consumer-lag.js";
-import { type EndOffsets, keyOf } from "./end-offsets.js";
+import { type EndOffsets, keyOf } from "./lag-offset-lookup.js";
 
 const METRICS = {
   members: { name: "kafka_consumergroup_members", help: "Members of this group." },

@@ -3,9 +3,15 @@
  * nodes are correct. The exception is log size, which every replica reports. With `kontiki.metrics.partitions=false`,
  * values are summed by topic and have no `partition` label.
  */
-import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { Replica } from "../../broker/replication/replica.js";
-import { labelText, SampleList, type Meter, type Samples, type Scrape } from "../../platform/world/meter.js";
+import {
+  labelText,
+  SampleList,
+  type Meter,
+  type Samples,
+  type Scrape,
+} from "../../platform/world/metrics-interface.js";
 
 /**
  * The metrics that a leader reports, in the order of `valuesOf`. `one` marks metrics that cannot be summed by topic.

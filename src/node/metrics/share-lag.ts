@@ -2,10 +2,10 @@
  * Share group lag, computed as in `kafka-share-groups.sh` (KIP-1226). Kafka has no such metric, so the names follow the
  * consumer group metrics. The share coordinator reports it, because partition leaders have no state for an empty group.
  */
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { DELIVERY_STATE, type SharePartitionKey, type ShareState } from "../../broker/share/persister.js";
-import { SampleTable, type Meter, type Scrape } from "../../platform/world/meter.js";
-import { keyOf, type Bounds, type EndOffsets } from "./end-offsets.js";
+import { SampleTable, type Meter, type Scrape } from "../../platform/world/metrics-interface.js";
+import { keyOf, type Bounds, type EndOffsets } from "./lag-offset-lookup.js";
 
 export interface ObservedShareStates {
   readonly states: () => Iterable<SharePartitionKey & ShareState>;

@@ -10,7 +10,7 @@ import {
   type MetricType,
   type Samples,
   type Scrape,
-} from "../../platform/world/meter.js";
+} from "../../platform/world/metrics-interface.js";
 
 interface PartitionMetric {
   readonly name: string;

@@ -3,7 +3,7 @@
  * can read the responses through DNS rebinding. The registry has no web UI, so no page needs access.
  */
 import type { WebRequest } from "../../platform/host/http/web-server.js";
-import { plainAddress } from "../../protocol/security/quotas/address.js";
+import { plainAddress } from "../../protocol/security/quotas/normalize-ip-address.js";
 import { hostName, isLocalName } from "../console/origin-checks.js";
 
 export interface RegistrySite {

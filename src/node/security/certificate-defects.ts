@@ -2,9 +2,9 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
-import { type SelfTest, testIdentity } from "../../platform/host/tls/self-test.js";
-import { otherNamesOf } from "../../platform/host/tls/subject.js";
-import type { TlsMaterial } from "../../platform/world/tls.js";
+import { type SelfTest, testIdentity } from "../../platform/host/tls/handshake-self-test.js";
+import { otherNamesOf } from "../../platform/host/tls/certificate-subject-names.js";
+import type { TlsMaterial } from "../../platform/world/tls-option-types.js";
 import type { CertificateUse } from "./certificate-roles.js";
 import { parseCertificates } from "./tls-material.js";
 

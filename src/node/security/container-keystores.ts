@@ -3,8 +3,8 @@
  * directory. They are translated to `ssl.keystore.location` and related settings, under the same conditions as in those
  * images' start scripts.
  */
-import { decodeText } from "../../platform/base/text-file.js";
-import { readInputFile } from "../../platform/host/disk/input-file.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
 import { SettingsError, type Settings, type SettingsReport } from "../settings.js";
 import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
 import { ownProtocols } from "./listener-security.js";

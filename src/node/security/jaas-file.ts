@@ -2,15 +2,15 @@
  * Loads the JAAS file given by `java.security.auth.login.config` in `KAFKA_OPTS`. Each login module becomes the
  * equivalent `sasl.jaas.config` of a listener and mechanism. Explicit settings take precedence.
  */
-import { decodeText } from "../../platform/base/text-file.js";
-import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { absolutePath } from "../../platform/host/process/process.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
+import { absolutePath } from "../../platform/host/process/args-env-stdio.js";
 import { jaasText, readJaasFile, type JaasSections } from "../../protocol/security/jaas.js";
 import { isMechanism, type Mechanism } from "../../protocol/security/sasl/mechanisms.js";
-import { prefixesOf } from "../setting-names.js";
+import { prefixesOf } from "../unknown-setting-classification.js";
 import type { Settings, SettingsReport, WarningCode } from "../settings.js";
 import { ownProtocols } from "./listener-security.js";
-import { JAAS, MODULES } from "./sasl-security.js";
+import { JAAS, MODULES } from "./listener-sasl-settings.js";
 
 const OPTION = "java.security.auth.login.config";
 

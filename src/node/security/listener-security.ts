@@ -8,8 +8,8 @@ import {
 import { ANONYMOUS } from "../../protocol/security/principal.js";
 import { certificateNames } from "../../protocol/security/principal-mapping.js";
 import { SettingsError, type Settings } from "../settings.js";
-import { readSaslServing } from "./sasl-security.js";
-import { checkServing, principalRules, tlsSecurity } from "./tls-security.js";
+import { readSaslServing } from "./listener-sasl-settings.js";
+import { checkServing, principalRules, tlsSecurity } from "./listener-tls-settings.js";
 
 const MAP = "listener.security.protocol.map";
 const BETWEEN = "security.inter.broker.protocol";

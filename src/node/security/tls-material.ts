@@ -3,12 +3,12 @@
  * inline PEM. Error messages name the setting and the fix, and never contain part of a key or password.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { errorMessage } from "../../platform/base/cross-realm.js";
-import { decodeText } from "../../platform/base/text-file.js";
-import { readStoreFile } from "../../platform/host/disk/input-file.js";
-import { subjectOf } from "../../platform/host/tls/subject.js";
-import type { TlsMaterial } from "../../platform/world/tls.js";
-import type { World } from "../../platform/world/world.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { readStoreFile } from "../../platform/host/disk/read-user-file.js";
+import { subjectOf } from "../../platform/host/tls/certificate-subject-names.js";
+import type { TlsMaterial } from "../../platform/world/tls-option-types.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
 import { type Pkcs12, preloadPkcs12, readPkcs12 } from "../../platform/host/tls/pkcs12.js";

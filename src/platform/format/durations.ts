@@ -2,7 +2,7 @@
  * Parses and formats durations. A duration is one or more numbers with a unit each, which are added: `250ms`, `1.5h`,
  * `1h30m`, `7 days`. Spaces and the case of letters do not matter.
  */
-import { parseCount } from "./numbers.js";
+import { parseCount } from "./parse-plain-numbers.js";
 
 interface Unit {
   readonly short: string;

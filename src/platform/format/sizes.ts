@@ -2,7 +2,7 @@
  * Parses and formats byte sizes. `50MiB` and Kubernetes' `50Mi` are 52,428,800 bytes, `50M` and `50 MB` are 50,000,000.
  * The case of letters does not matter, and `/s` may follow.
  */
-import { parseCount } from "./numbers.js";
+import { parseCount } from "./parse-plain-numbers.js";
 
 const SIZE = /^([\d.,_+e]+)\s*(?:([kmgtp])(i?))?(?:b|bytes?)?(?:\/s)?$/;
 const PREFIXES: readonly string[] = ["", "k", "m", "g", "t", "p"];

@@ -2,10 +2,10 @@
  * The Node.js implementation of Clock. All of a World's timers share one heap and one Node timer. Node keeps a list per
  * duration and truncates fractions, so its own timers can fire out of order or early.
  */
-import { Heap } from "../base/heap.js";
+import { Heap } from "../base/min-heap.js";
 import type { Clock, Timer } from "../world/clock.js";
-import { never } from "../world/lifetime.js";
-import type { HostLifetime } from "./process/host-lifetime.js";
+import { never } from "../world/halt-guard.js";
+import type { HostLifetime } from "./process/async-halt-guard.js";
 import { clearTimeout, realNowMs, setImmediate, setTimeout } from "./real-timers.js";
 
 const LONGEST_WAIT_MS = 0x7fffffff; // setTimeout's maximum; longer timers are re-armed

@@ -2,9 +2,9 @@
  * Calls the Zstandard library directly, with one context per thread. `node:zlib` creates a stream, a context and an
  * output buffer for every frame, which costs more than decoding a small batch.
  */
-import { lazy } from "../base/lazy.js";
-import type { ZstdDecoder } from "../world/world.js";
-import { type Library, withSystemLibrary } from "./system-library.js";
+import { lazy } from "../base/lazy-package-loader.js";
+import type { ZstdDecoder } from "../world/side-effects-interface.js";
+import { type Library, withSystemLibrary } from "./libc-loader.js";
 
 /** Compression levels up to 19 need no more. Only the pages that a frame fills become resident. */
 const WINDOW_MAX_BYTES = 8 * 2 ** 20;

@@ -3,7 +3,7 @@
  * truncate. Calls that may wait for a device are awaited: sync, cold read, rename, unlink, directory sync, list, lock,
  * free space. Paths are absolute, or relative to the Disk's root; separators are `/`.
  */
-import type { FileRegion } from "../base/deferred-bytes.js";
+import type { FileRegion } from "../base/lazy-file-region.js";
 
 export type { FileRegion };
 export interface Disk {
@@ -19,7 +19,10 @@ export interface Disk {
    * limit.
    */
   readonly openFilesMax?: number;
-  /** The size of each file that reserves space for small writes on a full disk (ballast.ts). Default: 0, no file. */
+  /**
+   * The size of each file that reserves space for small writes on a full disk (disk-space-reserve.ts). Default: 0, no
+   * file.
+   */
   readonly ballastBytes?: number;
   /** `closeSome` is called when the process is out of file descriptors: the owner closes files that it can reopen. */
   onCrowded?(closeSome: () => void): void;

@@ -1,6 +1,6 @@
-/** Handling of full disks: a Disk wrapper that releases reserved space (ballast.ts), and retry helpers. */
-import { override } from "../base/override.js";
-import type { Ballast } from "./ballast.js";
+/** Handling of full disks: a Disk wrapper that releases reserved space (disk-space-reserve.ts), and retry helpers. */
+import { override } from "../base/method-override-proxy.js";
+import type { Ballast } from "./disk-space-reserve.js";
 import type { Clock } from "./clock.js";
 import { DiskFault, isExhausted, isFull, type Disk, type DiskFile, type FileRegion } from "./disk.js";
 

@@ -1,5 +1,5 @@
 /** Structured log lines. Programs look for `event`; the text is for people. Fields never hold a secret. */
-import type { EventName } from "./events.js";
+import type { EventName } from "./log-event-names.js";
 
 export interface Logger {
   debug(fields: LogFields, message: string): void;

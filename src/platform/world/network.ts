@@ -3,7 +3,7 @@
  * timeouts and response matching.
  */
 import type { FileRegion } from "./disk.js";
-import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "./tls.js";
+import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "./tls-option-types.js";
 
 export interface Remote {
   readonly host: string;

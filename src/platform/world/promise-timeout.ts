@@ -1,5 +1,5 @@
 /** Waiting with a deadline. */
-import { toError } from "../base/cross-realm.js";
+import { toError } from "../base/cross-realm-type-checks.js";
 import type { Clock } from "./clock.js";
 
 /** The value of `promise`, or `late` after `ms`. */

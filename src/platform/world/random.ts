@@ -1,7 +1,7 @@
 /** All randomness of a node. Its source is the operating system, or a seed. */
-import { NO_UUID, type Uuid, uuidFromBytes } from "../base/ids.js";
+import { NO_UUID, type Uuid, uuidFromBytes } from "../base/branded-id-types.js";
 import { toHex } from "../base/bytes.js";
-import type { Lifetime } from "./lifetime.js";
+import type { Lifetime } from "./halt-guard.js";
 
 export interface RandomSource {
   /** A whole number from 0 to below `end`; 1 <= end <= 2^32. */

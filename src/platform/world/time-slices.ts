@@ -12,7 +12,7 @@
  * name does not delay a task with another.
  */
 import type { Clock } from "./clock.js";
-import { WorkTimes } from "./work-times.js";
+import { WorkTimes } from "./event-loop-time-accounting.js";
 
 const SLICE_MS = 5;
 /** Steps end a slice too, because work takes no time in a simulation. */

@@ -1,4 +1,4 @@
-import { errorCode } from "../base/cross-realm.js";
+import { errorCode } from "../base/cross-realm-type-checks.js";
 
 /** The code of a job whose thread could not start or has ended. */
 export const WORKER_ENDED = "worker-ended";

@@ -3,8 +3,8 @@
  * aborted transactions, and an abort marker in the log ends each of them.
  */
 import type { BatchHeader } from "./batch.js";
-import { readControlRecord } from "./control.js";
-import type { RecordView } from "./record.js";
+import { readControlRecord } from "./control-records.js";
+import type { RecordView } from "./record-reader.js";
 
 export interface AbortedTransaction {
   readonly producerId: bigint;

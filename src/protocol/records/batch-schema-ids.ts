@@ -1,9 +1,9 @@
 /**
  * Extracts the schema ids from a batch, for topics with schema validation. The caller checks that they are registered.
  */
-import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
-import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
-import { RecordCursor, RecordFault } from "./record.js";
+import { NO_SCHEMA_ID } from "../../platform/base/stable-error-message-phrases.js";
+import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/schema-id-framing.js";
+import { RecordCursor, RecordFault } from "./record-reader.js";
 
 export interface SchemaUse {
   readonly part: RecordPart;

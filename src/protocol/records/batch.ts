@@ -10,8 +10,8 @@
  *   21  attributes                          57  record count
  *   23  last offset delta                   61  records
  *
- * record.ts reads the records, builder.ts builds batches, validate.ts validates produced batches on the leader, and
- * codecs.ts handles compression.
+ * record-reader.ts reads the records, batch-builder.ts builds batches, validate-produced-batch.ts validates produced
+ * batches on the leader, and compression-codecs.ts handles compression.
  */
 import { assert } from "../../platform/base/assert.js";
 import { crc32c } from "../../platform/base/crc32c.js";
@@ -77,8 +77,8 @@ export function asBuffer(bytes: Uint8Array): Buffer {
 
 /**
  * Reads a big-endian int64 as a number, which is exact within ±2^53. Larger values are rounded but remain outside that
- * range, so `Number.isSafeInteger` detects them. No valid offset is that large, and validate.ts rejects such
- * timestamps.
+ * range, so `Number.isSafeInteger` detects them. No valid offset is that large, and validate-produced-batch.ts rejects
+ * such timestamps.
  */
 function int64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4);

@@ -1,10 +1,10 @@
 /** Finds a record by its timestamp within one batch, in a worker thread if the batch is large when decompressed. */
-import type { OffloadParameters, World } from "../../platform/world/world.js";
+import type { OffloadParameters, World } from "../../platform/world/side-effects-interface.js";
 import { readBatchHeader } from "./batch.js";
-import { CodecError, initCodecs } from "./codecs.js";
+import { CodecError, initCodecs } from "./compression-codecs.js";
 import { hasManyFrames, INLINE_BYTES } from "./inline-decompression-limits.js";
 import { packOutput, unpackOutput } from "./worker-job-output.js";
-import { DECOMPRESSED_MAX_BYTES, RecordCursor, withRecordsSection } from "./record.js";
+import { DECOMPRESSED_MAX_BYTES, RecordCursor, withRecordsSection } from "./record-reader.js";
 
 export const FIND_TIMESTAMP_JOB = "find-timestamp";
 

@@ -1,8 +1,8 @@
 /** Limits on decompressing a batch on the event loop. Batches that exceed them go to a worker thread. */
-import { errorCode } from "../../platform/base/cross-realm.js";
+import { errorCode } from "../../platform/base/cross-realm-type-checks.js";
 import { isWorkerFailure } from "../../platform/world/worker-failure.js";
 import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./compression-error.js";
 import { zstdFrames } from "./zstd-frames.js";
 
 /** Decompressing and reading this much takes a few milliseconds. */

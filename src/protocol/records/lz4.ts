@@ -2,9 +2,9 @@
  * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB. Like the
  * Java client, it rejects dependent blocks and ignores the content checksum.
  */
-import { lazy } from "../../platform/base/lazy.js";
+import { lazy } from "../../platform/base/lazy-package-loader.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./compression-error.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
 import { Scratch } from "./scratch-buffer.js";
 import { wasmLz4Block } from "./wasm-block-decoders.js";

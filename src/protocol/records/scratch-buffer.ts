@@ -2,7 +2,7 @@
  * Memory for decompressed records that are read once and then discarded. Left to the garbage collector, every 64 MiB of
  * such buffers cause a full collection, whose cost grows with the heap, and stay resident until then.
  */
-import { lazy } from "../../platform/base/lazy.js";
+import { lazy } from "../../platform/base/lazy-package-loader.js";
 
 /** Pages become resident as they are used, and the event loop validates no more than 1 MiB at a time. */
 const REUSED_BYTES = 4 * 1024 * 1024;

@@ -3,9 +3,9 @@
  * length and the bytes of each block. The output is always framed, as in the Java client. Blocks are processed by a
  * native package if it is installed, and otherwise in JavaScript.
  */
-import { lazy } from "../../platform/base/lazy.js";
+import { lazy } from "../../platform/base/lazy-package-loader.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./compression-error.js";
 import { Scratch } from "./scratch-buffer.js";
 import { wasmSnappyBlock } from "./wasm-block-decoders.js";
 

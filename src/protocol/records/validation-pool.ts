@@ -8,10 +8,10 @@
  * Results arrive in any order. A request appends once it has all its results, and the next request on its connection
  * waits until then.
  */
-import { errorMessage } from "../../platform/base/cross-realm.js";
-import type { OwnWorker, World } from "../../platform/world/world.js";
-import { type GroupMember, type GroupVerdict, validateGroup } from "./validate-batch-group.js";
-import { isExpensive, type ProduceRules } from "./validate.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
+import type { OwnWorker, World } from "../../platform/world/side-effects-interface.js";
+import { type GroupMember, type GroupVerdict, validateGroup } from "./multi-batch-validation-job.js";
+import { isExpensive, type ProduceRules } from "./validate-produced-batch.js";
 
 /** Validating this many compressed bytes takes about half a millisecond. */
 export const TURN_INLINE_BYTES = 96 * 1024;

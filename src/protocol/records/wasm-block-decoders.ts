@@ -7,7 +7,7 @@
  * Reads and copies may overrun by a few bytes, into data of an earlier block. That data never reaches the result: a
  * block fails once $at is past $end, matches begin below $to, and only the bytes below $to are returned.
  */
-import { lazy } from "../../platform/base/lazy.js";
+import { lazy } from "../../platform/base/lazy-package-loader.js";
 import { assemble } from "./wasm-assembler.js";
 
 /** Clients write blocks of 32 or 64 KiB, except that librdkafka's Snappy has one block per batch. */

@@ -7,11 +7,11 @@
  * first frame.
  */
 import * as zlib from "node:zlib";
-import { isErrorNamed } from "../../platform/base/cross-realm.js";
-import { lazy } from "../../platform/base/lazy.js";
-import type { ZstdDecoder } from "../../platform/world/world.js";
+import { isErrorNamed } from "../../platform/base/cross-realm-type-checks.js";
+import { lazy } from "../../platform/base/lazy-package-loader.js";
+import type { ZstdDecoder } from "../../platform/world/side-effects-interface.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./compression-error.js";
 import { reusedMemory, type Scratch, unpooledBytes } from "./scratch-buffer.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 

@@ -1,6 +1,6 @@
 /** Merges the reports of several brokers into one cluster snapshot, for the console and Raft/ZooKeeper comparisons. */
-import type { BrokerReport, ZooKeeperReport } from "./coordinator-report.js";
-import type { Broker, Lane, Moment } from "./quorum.js";
+import type { BrokerReport, ZooKeeperReport } from "./raft-zookeeper-status.js";
+import type { Broker, Lane, Moment } from "./quorum-view-types.js";
 
 /**
  * @param first the report of the broker that queried the quorum or ZooKeeper

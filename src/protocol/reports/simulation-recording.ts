@@ -2,7 +2,7 @@
  * `GET api/simulation`: a recorded simulation for `kontiki simulate --watch`. Times are virtual and relative to the
  * start of the run.
  */
-import type { Moment } from "./quorum.js";
+import type { Moment } from "./quorum-view-types.js";
 
 export interface Recording {
   readonly title: string;

@@ -3,7 +3,7 @@
  * limit. This parser keeps numbers as text and represents objects as Maps.
  */
 
-import { SCHEMA_LIMITS, SchemaError } from "./format.js";
+import { SCHEMA_LIMITS, SchemaError } from "./schema-format-interface.js";
 
 export class JsonNumber {
   /** @param text a number in JSON's grammar */

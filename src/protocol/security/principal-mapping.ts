@@ -3,7 +3,7 @@
  * whose pattern matches the whole subject applies: `RULE:pattern/replacement/`, followed by `L` or `U` for lower or
  * upper case, or `DEFAULT` for the subject as it is.
  */
-import { isError } from "../../platform/base/cross-realm.js";
+import { isError } from "../../platform/base/cross-realm-type-checks.js";
 import { LinearRegex, type Groups } from "./linear-regex.js";
 import type { Principal } from "./principal.js";
 

@@ -1,9 +1,9 @@
 /** Frames and headers: `int32 size`, then a header, then the body. */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
-import type { Encoded, Message } from "./schema.js";
+import type { Encoded, Message } from "./message-declaration-dsl.js";
 import { ProtocolError, Reader } from "./reader.js";
-import { APIS } from "./apis.js";
-import { readTags } from "./codec-read.js";
+import { APIS } from "./supported-apis.js";
+import { readTags } from "./decoder-generator.js";
 import { Writer } from "./writer.js";
 
 export { ProtocolError } from "./reader.js";

@@ -1,8 +1,8 @@
 /** Collects an array of structs for a response. Once it is long, each item is encoded as it is added. */
 import { assert } from "../../platform/base/assert.js";
-import { MessageCodec } from "./codec.js";
-import { EncodedList } from "./encoded-list.js";
-import type { Fields } from "./field.js";
+import { MessageCodec } from "./message-codec-compiler.js";
+import { EncodedList } from "./incremental-array-encoder.js";
+import type { Fields } from "./field-declaration-dsl.js";
 
 /** Below this, generating an encoder would cost more than it saves. */
 const PLAIN_STEPS_MAX = 5_000;

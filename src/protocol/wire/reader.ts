@@ -1,5 +1,5 @@
 /** Reads Kafka's primitive types. Malformed input throws ProtocolError, and lengths are checked before allocating. */
-import { uuidAt, type Uuid } from "../../platform/base/ids.js";
+import { uuidAt, type Uuid } from "../../platform/base/branded-id-types.js";
 
 /** Thrown for malformed input, or a value that the protocol cannot represent. The connection is then closed. */
 export class ProtocolError extends Error {

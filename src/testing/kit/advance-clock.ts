@@ -1,6 +1,6 @@
 /** Moves the brokers' clock in steps, from one timer to the next. */
-import { isSettled } from "./health.js";
-import type { Nodes } from "./nodes.js";
+import { isSettled } from "./wait-until-stable.js";
+import type { Nodes } from "./simulated-node-set.js";
 
 /**
  * The minimum step, as a fraction of the time advanced so far. Otherwise, advancing by a week would run a 10-second

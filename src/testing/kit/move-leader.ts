@@ -1,10 +1,10 @@
 /** Moves partition leadership as an operator would, by reassignment and a preferred leader election. */
-import { nodeId } from "../../platform/base/ids.js";
-import { type PartitionImage, replicationFactor } from "../../controller/metadata/image.js";
+import { nodeId } from "../../platform/base/branded-id-types.js";
+import { type PartitionImage, replicationFactor } from "../../controller/metadata/image-interfaces.js";
 import { leaderOf } from "./read-partitions.js";
-import { settle } from "./health.js";
+import { settle } from "./wait-until-stable.js";
 import type { TestNode } from "./node.js";
-import type { Nodes } from "./nodes.js";
+import type { Nodes } from "./simulated-node-set.js";
 
 /** If the target broker has no replica, it replaces the last broker in the replica list. */
 export async function moveLeader(

@@ -2,13 +2,13 @@
  * The settings of a test cluster's nodes. Clients connect through real ports, and the nodes reach each other as "n1",
  * "n2", … on the simulated network.
  */
-import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
+import { SCHEMAS_TOPIC } from "../../broker/schemas/registry-interfaces.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { nodeConfig, type NodeConfig } from "../../node/config.js";
 import { nodeSettings } from "../../node/dev-settings.js";
-import { hasRegistry, SCHEMAS_LISTENER } from "../../node/schemas/setting.js";
+import { hasRegistry, SCHEMAS_LISTENER } from "../../node/schemas/registry-enabled-check.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError } from "../../node/settings.js";
-import { addressText } from "../../platform/world/address.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import type { TestClusterOptions } from "./types.js";
 
 const HOST = "127.0.0.1";

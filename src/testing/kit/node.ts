@@ -2,19 +2,19 @@
 import { startBroker, type BrokerRole } from "../../node/broker-role.js";
 import type { NodeConfig } from "../../node/config.js";
 import { startController, type ControllerRole } from "../../node/controller-role.js";
-import { jobs } from "../../node/in-process-jobs.js";
-import { quorumCoordination } from "../../node/quorum-coordination.js";
-import type { Uuid } from "../../platform/base/ids.js";
+import { jobs } from "../../node/simulation-worker-jobs.js";
+import { quorumCoordination } from "../../node/raft-mode-broker-session.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import type { MetadataMachine } from "../../controller/quorum/metadata-state-machine.js";
-import type { SimLifetime } from "../sim-host/world-lifetime.js";
+import type { SimLifetime } from "../sim-host/crash-at-nth-call.js";
 import type { Machine, SimProcess } from "../sim-host/machine.js";
-import type { SimWorld } from "../sim-host/world.js";
+import type { SimWorld } from "../sim-host/create-simulated-world.js";
 import type { Network } from "../../platform/world/network.js";
-import type { World } from "../../platform/world/world.js";
-import type { BrokersClock } from "./brokers-clock.js";
-import type { ClientPort } from "./client-port.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { BrokersClock } from "./controllable-broker-clock.js";
+import type { ClientPort } from "./broker-tcp-listener.js";
 import { CONTROLLER_PORT, DATA } from "./node-settings.js";
-import type { SeenMetadata } from "./seen-metadata.js";
+import type { SeenMetadata } from "./client-observed-metadata.js";
 
 interface Running {
   readonly process: SimProcess;

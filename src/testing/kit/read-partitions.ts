@@ -1,15 +1,15 @@
 /** Reads partitions from their leaders, as a fetch does. */
 import type { BrokerRole } from "../../node/broker-role.js";
-import type { PartitionImage, TopicImage } from "../../controller/metadata/image.js";
+import type { PartitionImage, TopicImage } from "../../controller/metadata/image-interfaces.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { lastOffsetAt, splitBatches } from "../../protocol/records/batch.js";
 import type { Replica } from "../../broker/replication/replica.js";
 import type { Isolation } from "../../broker/replication/request-types.js";
-import type { PartitionContent } from "./recording-types.js";
-import { partitionsOf } from "./health.js";
+import type { PartitionContent } from "./recorded-traffic-types.js";
+import { partitionsOf } from "./wait-until-stable.js";
 import { isBrokersTopic } from "./node-settings.js";
-import type { Nodes } from "./nodes.js";
-import { alternatives } from "./options.js";
+import type { Nodes } from "./simulated-node-set.js";
+import { alternatives } from "./validate-cluster-options.js";
 
 const FETCH_BYTES = 16 * 1024 * 1024;
 /** Simulated time allowed for followers to replicate records that only the leader has acknowledged. */

@@ -1,15 +1,15 @@
 /**
  * The schema registry of a test cluster. One real port serves all calls and forwards each to a running broker's thread.
  */
-import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
-import type { BrokerServices } from "../../broker/server/services.js";
-import { registryConfig } from "../../node/schemas/config.js";
-import { handleAtBroker } from "../../node/schemas/login.js";
-import { serveRegistry } from "../../node/schemas/serve.js";
-import { registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
+import { SCHEMAS_TOPIC } from "../../broker/schemas/registry-interfaces.js";
+import type { BrokerServices } from "../../broker/server/api-handler-dependencies.js";
+import { registryConfig } from "../../node/schemas/registry-listener-config.js";
+import { handleAtBroker } from "../../node/schemas/authenticate-registry-request.js";
+import { serveRegistry } from "../../node/schemas/registry-http-server.js";
+import { registryError, type RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
 import type { TestNode } from "./node.js";
 import { clientAddress } from "./node-settings.js";
-import type { Nodes } from "./nodes.js";
+import type { Nodes } from "./simulated-node-set.js";
 import type { TestClusterOptions } from "./types.js";
 
 export interface TestRegistry {

@@ -7,28 +7,29 @@
 import { OFFSETS_TOPIC } from "../../broker/groups/offsets-topic.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
-import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js";
 import { TRANSACTIONS_TOPIC } from "../../broker/transactions/transactions-topic.js";
 import { advance } from "./advance-clock.js";
 import { readPartitions, topicNamed } from "./read-partitions.js";
 import { durationMs } from "./duration.js";
-import { Recording } from "./history-recording.js";
-import { partitionsOf, settle } from "./health.js";
+import { Recording } from "./client-history-collector.js";
+import { partitionsOf, settle } from "./wait-until-stable.js";
 import { moveLeader } from "./move-leader.js";
 import type { TestNode } from "./node.js";
 import { clientAddress, nodeConfigs } from "./node-settings.js";
-import { Nodes } from "./nodes.js";
-import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./options.js";
-import { readGroups, recordsOf } from "./reads.js";
+import { Nodes } from "./simulated-node-set.js";
+import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./validate-cluster-options.js";
+import { readGroups, recordsOf } from "./read-records-and-groups.js";
 import type { TestRegistry } from "./schema-registry.js";
-import { createTopics, setUp } from "./setup.js";
-import { type ClusterCopy, copyCluster, restoreCluster } from "./snapshot.js";
-import { testBroker } from "./test-broker.js";
+import { createTopics, setUp } from "./bootstrap-cluster.js";
+import { type ClusterCopy, copyCluster, restoreCluster } from "./cluster-snapshot-restore.js";
+import { testBroker } from "./broker-failure-controls.js";
 import type { Snapshot, TestCluster, TestClusterOptions } from "./types.js";
 
 export async function startTestCluster(given: TestClusterOptions): Promise<TestCluster> {
   checkOptions(given);
-  const from = given.from === undefined ? null : (await import("./cluster-file.js")).readFrom(given.from, given);
+  const from =
+    given.from === undefined ? null : (await import("./apply-cluster-definition.js")).readFrom(given.from, given);
   const options = from?.options ?? given;
   const nodes = new Nodes(nodeConfigs(options), options);
   try {
@@ -185,9 +186,13 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
     settings: (topic) => inTurn("settings", (what) => settingsOf(nodes, what, topic)),
 
     history: () =>
-      inTurn("history", async () => (await import("./history/history.js")).historyOf(await recording.evidence())),
+      inTurn("history", async () =>
+        (await import("./history/build-and-verify.js")).historyOf(await recording.evidence()),
+      ),
     verify: () =>
-      inTurn("verify", async () => (await import("./history/history.js")).verifyHistory(await recording.evidence())),
+      inTurn("verify", async () =>
+        (await import("./history/build-and-verify.js")).verifyHistory(await recording.evidence()),
+      ),
 
     close: () => (closed === null ? (closed = close()) : closed.catch(() => undefined)),
   };

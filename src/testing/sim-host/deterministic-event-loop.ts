@@ -14,7 +14,7 @@
  * code saves none.
  */
 import { BufferPool } from "../../platform/base/buffer-pool.js";
-import { isBytes, toError } from "../../platform/base/cross-realm.js";
+import { isBytes, toError } from "../../platform/base/cross-realm-type-checks.js";
 import { FrameSplitter } from "../../protocol/wire/frame.js";
 
 /** The size of the first batch of turns. It is small for the sake of short runs, and doubles with each batch. */

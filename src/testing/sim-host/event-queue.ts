@@ -1,5 +1,5 @@
 /**
- * A priority queue of events, ordered by time and then by scheduling order. It does not use base/heap.ts, whose
+ * A priority queue of events, ordered by time and then by scheduling order. It does not use base/min-heap.ts, whose
  * comparator call would dominate the cost of a simulation. Four children per node make the heap shallower, and they are
  * adjacent in memory.
  */

@@ -5,7 +5,7 @@
  * fail here. Each volume has its own journal.
  */
 import { DiskFault } from "../../platform/world/disk.js";
-import { FileContent } from "./file-content.js";
+import { FileContent } from "./file-page-cache.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { Volume } from "./volume.js";
 

@@ -1,10 +1,10 @@
 /**
  * The network of a simulation: machines by name, their ports, the links between them, and how connections are opened.
  */
-import { addressText } from "../../platform/world/address.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "../../platform/world/network.js";
 import type { DnsCache } from "../../platform/world/dns-cache.js";
-import type { SimLifetime } from "./world-lifetime.js";
+import type { SimLifetime } from "./crash-at-nth-call.js";
 import {
   Link,
   type LinkFaults,
@@ -12,7 +12,7 @@ import {
   type NetworkFaultEffect,
   NO_LINK_FAULTS,
   type Station,
-} from "./links.js";
+} from "./network-links.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { type Keepalive, Socket, type Watch } from "./socket.js";

@@ -7,7 +7,7 @@
 import { assert } from "../../platform/base/assert.js";
 import { EventQueue } from "./event-queue.js";
 import type { Observer } from "./io-observer.js";
-import type { Trace } from "./trace.js";
+import type { Trace } from "./event-trace-hash.js";
 
 const SWEEP_FROM = 1024; // Cancelled events are purged once they reach this count and make up half of the queue.
 

@@ -14,7 +14,7 @@ import { Machine, type MachineHalt, type MachineOptions } from "./machine.js";
 import { realMs, takeTurns } from "./deterministic-event-loop.js";
 import { Scheduler, type Thread } from "./scheduler.js";
 import { SeededRandom } from "./seeded-random.js";
-import { Trace } from "./trace.js";
+import { Trace } from "./event-trace-hash.js";
 
 export interface SimulationOptions {
   readonly seed: number | string;

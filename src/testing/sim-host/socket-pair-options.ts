@@ -1,5 +1,5 @@
 /** The links and settings of a socket pair, and the hook through which tests observe its packets. */
-import type { Link, NetworkFaultEffect } from "./links.js";
+import type { Link, NetworkFaultEffect } from "./network-links.js";
 import type { Scheduler } from "./scheduler.js";
 
 /** The timing of gRPC or TCP keepalive probes on an idle stream. */

@@ -9,10 +9,10 @@
  * bytes, and RST only when the machine is running again.
  */
 import type { Transmission } from "./bandwidth-bottleneck.js";
-import type { LinkUser } from "./links.js";
-import type { SimLifetime } from "./world-lifetime.js";
+import type { LinkUser } from "./network-links.js";
+import type { SimLifetime } from "./crash-at-nth-call.js";
 import type { SimEvent } from "./scheduler.js";
-import { digestOf } from "./trace.js";
+import { digestOf } from "./event-trace-hash.js";
 import type { SocketPairOptions } from "./socket-pair-options.js";
 
 export type { Keepalive, Sent, Watch, SocketPairOptions } from "./socket-pair-options.js";

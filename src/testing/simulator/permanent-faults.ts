@@ -2,9 +2,9 @@
  * In the second phase of a run, a majority of the nodes (the core) stays healthy, and every other node gets a permanent
  * fault.
  */
-import { controllerAmong } from "./active-controller.js";
+import { controllerAmong } from "./find-active-controller.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
-import type { FaultListener } from "./faults/fault-schedule.js";
+import type { FaultListener } from "./faults/fault-plan-executor.js";
 import { bothWays } from "./faults/network-faults.js";
 import type { Run } from "./run-types.js";
 

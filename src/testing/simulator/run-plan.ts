@@ -9,14 +9,14 @@
  *
  * The same plan always produces the same trace, whether or not log lines are kept.
  */
-import { initCodecs } from "../../protocol/records/codecs.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { SimCluster } from "./cluster/cluster.js";
-import { memberName, MEMBERS } from "./cluster/ensemble-member.js";
-import { CorruptionTracker } from "./faults/corruption-tracker.js";
-import { type FaultListener, FaultSchedule } from "./faults/fault-schedule.js";
+import { memberName, MEMBERS } from "./cluster/zookeeper-ensemble-member.js";
+import { CorruptionTracker } from "./faults/survivable-corruption-limit.js";
+import { type FaultListener, FaultSchedule } from "./faults/fault-plan-executor.js";
 import { ActiveFaults } from "./faults/active-faults.js";
-import { NAMES_SILENT } from "./faults/fault-injectors.js";
-import { Operator } from "./faults/operator.js";
+import { NAMES_SILENT } from "./faults/injector-registry.js";
+import { Operator } from "./faults/simulated-log-dir-repair.js";
 import {
   coreUnhealthyReason,
   describeNode,
@@ -25,21 +25,21 @@ import {
   takesWrites,
   unbalancedReason,
   unhealthyReason,
-} from "./health.js";
+} from "./cluster-health-checks.js";
 import { realMs } from "../sim-host/deterministic-event-loop.js";
 import type { Checker } from "./invariants/invariant.js";
 import { coreWithinReach, failOutsideCore } from "./permanent-faults.js";
 import { count } from "./map-helpers.js";
-import type { Plan } from "./plan/plan.js";
+import type { Plan } from "./plan/plan-schema.js";
 import { machineOptions } from "./plan/random-plan.js";
 import { leakIn } from "./leak-check.js";
 import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run-types.js";
 import { Simulation } from "../sim-host/simulation.js";
-import { Excuses } from "./invariant-excuses.js";
+import { Excuses } from "./invariant-exemptions.js";
 import { applyHardware } from "./slow-hardware.js";
-import { limitState } from "./memory-limits.js";
+import { limitState } from "./toggle-memory-limits.js";
 import type { Progress, RunOptions } from "./run-options.js";
-import { sorted, timeline } from "./run-report.js";
+import { sorted, timeline } from "./format-logs-and-counters.js";
 import type { Workload } from "./workload/workload.js";
 
 export interface Parts {

@@ -1,10 +1,10 @@
 /** Types that the components of a run share. run-plan.ts executes the run. */
-import { isError } from "../../platform/base/cross-realm.js";
+import { isError } from "../../platform/base/cross-realm-type-checks.js";
 import type { SimCluster } from "./cluster/cluster.js";
-import type { Excuse } from "./invariant-excuses.js";
-import type { Plan } from "./plan/plan.js";
+import type { Excuse } from "./invariant-exemptions.js";
+import type { Plan } from "./plan/plan-schema.js";
 import type { Simulation } from "../sim-host/simulation.js";
-import type { CoveragePoint } from "./coverage/points.js";
+import type { CoveragePoint } from "./coverage/rare-scenario-list.js";
 
 /** A broken invariant or oracle rule. */
 export interface Violation {
@@ -24,7 +24,8 @@ export interface Run {
   /** Records that a coverage point was reached. */
   cover(point: CoveragePoint): void;
   /**
-   * Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/corruption-tracker.ts.
+   * Whether durable data of this node was wiped or corrupted and is not repaired yet. See
+   * faults/survivable-corruption-limit.ts.
    */
   isCorrupt(node: number): boolean;
   /** Records that a checker has exempted a node or a partition from a rule. */
@@ -41,7 +42,7 @@ export interface Run {
 
 /**
  * Tracks the voters that clients remove from the quorum. Removed and corrupt nodes together must remain a minority. See
- * faults/corruption-tracker.ts.
+ * faults/survivable-corruption-limit.ts.
  */
 export interface Removals {
   /** Called before a removal is requested. @returns whether the quorum can currently do without this node */
@@ -73,7 +74,7 @@ export interface RunResult extends Counts {
   /** Whether two faults that took effect overlapped. */
   readonly overlapped: boolean;
   readonly sometimes: { readonly [point: string]: number };
-  /** The number of nodes or partitions that checkers exempted, by reason (invariant-excuses.ts). */
+  /** The number of nodes or partitions that checkers exempted, by reason (invariant-exemptions.ts). */
   readonly excuses?: { readonly [excuse: string]: number };
   /** The last lines of each node; empty without `text`. */
   readonly lines: readonly string[];

@@ -9,7 +9,7 @@ import {
   OPERATIONS,
   type AclOperation,
   type AclResourceType,
-} from "../../protocol/security/acl/operation.js";
+} from "../../protocol/security/acl/operation-and-resource-codes.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 /** Options may be repeated. Each combination of values yields one ACL. */

@@ -1,15 +1,15 @@
 /** `kontiki acls`: lists, adds and deletes ACLs. */
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { type Acl, type AclFilter, ANY } from "../../protocol/security/acl/acl.js";
 import { createAcls, deleteAcls as deleteMatching, describeAcls } from "../../client/admin/acls.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Permission } from "../../client/cluster/faults.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Permission } from "../../client/cluster/request-failure-causes.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 
 export async function listAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<CommandResult> {
   const rules = await rulesThatMatch(client, filters);

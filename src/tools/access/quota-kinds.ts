@@ -1,7 +1,7 @@
 /** The quota types, keyed by their Kafka names, with functions to parse and format their values. */
 import { exactSizeText, sizeText } from "../../platform/format/sizes.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount } from "../common/input-values.js";
+import { byteCount } from "../common/parse-option-values.js";
 
 /** The value that removes a quota. */
 export const NONE = "none";

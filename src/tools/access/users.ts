@@ -4,7 +4,7 @@
  */
 import { counted } from "../../platform/base/plurals.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
 import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -15,9 +15,9 @@ import {
   type User,
 } from "../../client/admin/users.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 
 const ADMIN_USER = "kontiki.admin.user";
 const ADMIN_OVERRIDDEN =

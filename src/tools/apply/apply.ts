@@ -6,11 +6,11 @@ import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import { takesHashes, usersOf } from "../access/stored-users.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
+import { takesHashes, usersOf } from "../access/import-scram-credentials.js";
 import {
   type ClusterFile,
   hashesOf,
@@ -18,21 +18,21 @@ import {
   type WantedGroup,
   type WantedSetting,
 } from "../cluster-file/cluster-file.js";
-import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
+import { changesDefaultRetention, risksOf } from "../cluster-file/topics-risking-data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
 import { located } from "../cluster-file/source-locations.js";
-import { type Change, passwordAdvice, planChanges } from "../cluster-file/plan.js";
+import { type Change, passwordAdvice, planChanges } from "../cluster-file/plan-cluster-changes.js";
 import { undeclaredSettingsNotes, withSettingsReset } from "../cluster-file/undeclared-settings.js";
 import { commandOn } from "../common/suggested-commands.js";
-import { lossTable } from "../common/record-loss.js";
+import { lossTable } from "../common/topic-deletion-record-counts.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import { type SchemaConsent, withSchemaAdvice } from "../common/schema-loss.js";
+import { type SchemaConsent, withSchemaAdvice } from "../common/schemas-topic-deletion-guard.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { executePlan, type Status, validate } from "./execute-plan.js";
 import { type Interest, observe, type Observed } from "./read-cluster-state.js";
-import { compareHashes, comparePasswords } from "./passwords.js";
+import { compareHashes, comparePasswords } from "./compare-credentials.js";
 import { lossesOf, misspellings, schemaLossOf, splitKeyWarnings, withRecordCounts } from "./records-at-risk.js";
-import type { SchemaChanges } from "./schemas.js";
+import type { SchemaChanges } from "./apply-and-export-schemas.js";
 
 /** How long to wait for the controller's changes to become visible on the broker. */
 const SETTLE_MS = 5_000;
@@ -148,7 +148,7 @@ async function schemaChanges(
       carryOut: () => Promise.resolve({ statuses: new Map(), problems: [] }),
     };
   const { schemaRegistry = new RegistryClient(clusterTransport(cluster)) } = options;
-  return (await import("./schemas.js")).planSchemaChanges(schemaRegistry, subjects);
+  return (await import("./apply-and-export-schemas.js")).planSchemaChanges(schemaRegistry, subjects);
 }
 
 async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: ApplyOptions) {

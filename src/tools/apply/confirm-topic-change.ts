@@ -2,26 +2,26 @@
  * `kontiki topics delete` and `topics alter`: previews the data loss and asks for confirmation, using the same rules as
  * `kontiki apply`.
  */
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
-import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/data-loss.js";
-import type { Change } from "../cluster-file/plan.js";
+import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/topics-risking-data-loss.js";
+import type { Change } from "../cluster-file/plan-cluster-changes.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
-import { countRecords, lossTable, lossText } from "../common/record-loss.js";
+import { countRecords, lossTable, lossText } from "../common/topic-deletion-record-counts.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
-import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
-import { type SettingChange, settingChanges } from "../common/config-options.js";
+import type { CommandResult } from "../common/command-result.js";
+import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schemas-topic-deletion-guard.js";
+import { type SettingChange, settingChanges } from "../common/parse-setting-values.js";
 import { validate } from "./execute-plan.js";
 import { observe } from "./read-cluster-state.js";
 import { lossesOf, schemaLossOf, splitKeyWarnings } from "./records-at-risk.js";
-import { changesTable } from "./text.js";
+import { changesTable } from "./format-planned-changes.js";
 
 const NEWS_MS = 1_000;
 const NOTHING = "nothing was changed";

@@ -15,15 +15,15 @@ import {
   permissionFor,
 } from "../../client/cluster/error-responses.js";
 import type { ClusterFile, ClusterState, Problem } from "../cluster-file/cluster-file.js";
-import { type Change, sameButForCase } from "../cluster-file/plan.js";
+import { type Change, sameButForCase } from "../cluster-file/plan-cluster-changes.js";
 import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
 import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
-import { batchesOf } from "./batches.js";
+import { batchesOf } from "./order-and-batch-changes.js";
 import { deletionProblems, throttleProblems, withNewDefaults } from "./preflight-checks.js";
 import { rejectedSettings } from "./rejected-settings.js";
-import { send, type SendOptions, VALIDATED } from "./requests.js";
-import { subjectOf } from "./text.js";
+import { send, type SendOptions, VALIDATED } from "./send-admin-requests.js";
+import { subjectOf } from "./format-planned-changes.js";
 
 const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 500;

@@ -3,12 +3,12 @@ import { someNames } from "../../platform/format/lists.js";
 import { canDescribeAcls } from "../../client/admin/acls.js";
 import { canDescribeQuotas } from "../../client/admin/quotas.js";
 import { canDescribeUsers } from "../../client/admin/users.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import { checkedCredentials, type StoredUsers } from "../access/stored-users.js";
-import { describeCluster } from "../cluster-file/write.js";
-import type { CommandResult } from "../common/result.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
+import { checkedCredentials, type StoredUsers } from "../access/import-scram-credentials.js";
+import { describeCluster } from "../cluster-file/generate-from-cluster.js";
+import type { CommandResult } from "../common/command-result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { observe } from "./read-cluster-state.js";
 
@@ -45,7 +45,8 @@ export async function exportCluster(
   const [rejection] = groups.rejected.values();
   if (rejection !== undefined)
     note(`the settings of ${someNames([...groups.rejected.keys()])} are not exported: ${rejection.message}`);
-  const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry, note);
+  const schemas =
+    registry === null ? {} : await (await import("./apply-and-export-schemas.js")).exportSchemas(registry, note);
   if (Object.keys(schemas).length > 0)
     note(
       'earlier schema versions and the schema ids that records refer to are not exported: use "kontiki backup" to preserve both',

@@ -4,12 +4,12 @@
  */
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
-import type { Change } from "../cluster-file/plan.js";
-import { brokerSettings } from "../cluster/settings.js";
-import { leansOnDefault } from "./batches.js";
+import type { Change } from "../cluster-file/plan-cluster-changes.js";
+import { brokerSettings } from "../cluster/fetch-broker-configs.js";
+import { leansOnDefault } from "./order-and-batch-changes.js";
 
 /** Topic settings that constrain each other. Their cluster-wide defaults have the prefix `log.cleaner.`. */
 const LAGS = ["min.compaction.lag.ms", "max.compaction.lag.ms"] as const;

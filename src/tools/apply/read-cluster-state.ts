@@ -2,14 +2,14 @@
  * Reads only the parts of the cluster state that the file describes, so a file with only topics requires no
  * cluster-level permissions.
  */
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { describeUserScramCredentials } from "../../client/admin/users.js";
 import { isRejectedWith } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { rulesThatMatch } from "../access/acls.js";

@@ -4,17 +4,17 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
-import { listOffsetsAtLeaders } from "../../client/admin/offsets.js";
+import { listOffsetsAtLeaders } from "../../client/admin/list-offsets.js";
 import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
-import { currentLeaders } from "../../client/cluster/current-metadata.js";
+import { currentLeaders } from "../../client/cluster/stale-metadata-checks.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterFile, ClusterState } from "../cluster-file/cluster-file.js";
-import { type Risk, schemasRisk } from "../cluster-file/data-loss.js";
-import { type Change, mayBeMisspelled } from "../cluster-file/plan.js";
-import { countRecords, lossText, type TopicLoss } from "../common/record-loss.js";
-import { schemaLoss } from "../common/schema-loss.js";
+import { type Risk, schemasRisk } from "../cluster-file/topics-risking-data-loss.js";
+import { type Change, mayBeMisspelled } from "../cluster-file/plan-cluster-changes.js";
+import { countRecords, lossText, type TopicLoss } from "../common/topic-deletion-record-counts.js";
+import { schemaLoss } from "../common/schemas-topic-deletion-guard.js";
 import { logDirectories } from "../reassign/cluster-state.js";
 
 export interface Loss {

@@ -4,10 +4,10 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Result } from "../../client/admin/results.js";
-import { UNKNOWN_SETTING } from "../../platform/base/wire-phrases.js";
+import { UNKNOWN_SETTING } from "../../platform/base/stable-error-message-phrases.js";
 import type { ClusterFile, Problem } from "../cluster-file/cluster-file.js";
-import type { Change } from "../cluster-file/plan.js";
-import type { Scope } from "../cluster-file/settings.js";
+import type { Change } from "../cluster-file/plan-cluster-changes.js";
+import type { Scope } from "../cluster-file/parse-settings.js";
 import { unknownIn, unknownProblem, type UnknownSetting } from "../cluster-file/unknown-settings.js";
 
 /**

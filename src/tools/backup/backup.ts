@@ -1,7 +1,8 @@
 /**
  * `kontiki backup`: reads a running cluster as a client, and adds the new data to a store. See docs/operate/backup.md.
  *
- *   compacted logs ──▶ consistent-point.ts ──▶ tails of compacted logs ──▶ other logs (log-backup.ts) ──▶ manifest.ts
+ *   compacted logs ──▶ consistent-offset-snapshot.ts ──▶ tails of compacted logs ──▶ other logs (log-backup.ts) ──▶
+ *   manifest.ts
  *
  * Compaction may remove a record in favor of a newer one that lies beyond the backup's consistent point. Compacted logs
  * are therefore read before the point is taken. If the short remaining tail has a gap, or a log was truncated, the
@@ -9,16 +10,16 @@
  */
 import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/plurals.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
-import { forEachConcurrently, type Line, Pace } from "./concurrency.js";
+import { forEachConcurrently, type Line, Pace } from "./concurrency-and-throttling.js";
 import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
-import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
+import { groupSettings, readCluster, topicSettings } from "./read-cluster-metadata.js";
 import { positionOf, positions } from "./partition-offsets.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { rejectionIn, TopicGone, UserError } from "../../client/cluster/errors.js";
@@ -44,10 +45,18 @@ import {
   type StoredTopic,
   sum,
 } from "./manifest.js";
-import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./consistent-point.js";
+import {
+  partitionsOf,
+  type Point,
+  type Scope,
+  survey,
+  type Survey,
+  takePoint,
+  within,
+} from "./consistent-offset-snapshot.js";
 import { predecessors } from "./previous-backups.js";
-import { CLUSTER_PARTS, isAccessError, type Part, PARTS } from "./parts.js";
-import { backupResult } from "./report.js";
+import { CLUSTER_PARTS, isAccessError, type Part, PARTS } from "./include-exclude-options.js";
+import { backupResult } from "./format-backup-summary.js";
 import { type Running, whileRunning } from "./lock-files.js";
 import { seriesIn } from "./retention-policy.js";
 import type { Store } from "./store/store.js";

@@ -1,8 +1,8 @@
 /** Lists the backups in a store. A backup exists once its manifest has been written. */
-import { rememberUntrusted } from "../../platform/host/untrusted-text.js";
+import { rememberUntrusted } from "../../platform/host/output-injection-guard.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { quoted } from "../../platform/format/shell.js";
-import { forEachConcurrently } from "./concurrency.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
+import { forEachConcurrently } from "./concurrency-and-throttling.js";
 import {
   chunkKey,
   CorruptBackupError,

@@ -1,7 +1,7 @@
 /** Summarizes the batches of a backup's data file (chunk) for the manifest, and reads the file back. */
 import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
-import { readControlRecord } from "../../protocol/records/control.js";
-import { readRecords } from "../../protocol/records/record.js";
+import { readControlRecord } from "../../protocol/records/control-records.js";
+import { readRecords } from "../../protocol/records/record-reader.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Chunk, chunkKey, CorruptBackupError, sha256 } from "./manifest.js";
 import type { Store } from "./store/store.js";

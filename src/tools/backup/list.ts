@@ -1,6 +1,6 @@
 /** `kontiki backup list`. */
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { timeText } from "../../platform/format/times.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";

@@ -8,8 +8,8 @@
  *   running/ended-KIND-ID   marks the process as finished if its files cannot be deleted
  */
 import { toHex } from "../../platform/base/bytes.js";
-import { errorMessage } from "../../platform/base/cross-realm.js";
-import type { World } from "../../platform/world/world.js";
+import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { isRejected, type Store } from "./store/store.js";

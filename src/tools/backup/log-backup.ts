@@ -8,13 +8,13 @@
  *   tombstone or marker that was never backed up, the whole log is read again.
  */
 import { errorName } from "../../protocol/wire/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { emptyTailEnd } from "../copy/empty-tail.js";
-import { fetchError, fetchStored, type Place } from "../copy/requests.js";
+import { emptyTailEnd } from "../copy/detect-empty-log-tail.js";
+import { fetchError, fetchStored, type Place } from "../copy/fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { Pace } from "./concurrency.js";
+import type { Pace } from "./concurrency-and-throttling.js";
 import { type Batch, batchesIn, describeChunk, isSound } from "./data-file.js";
 import { type Position, positionOf, positions } from "./partition-offsets.js";
 import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";

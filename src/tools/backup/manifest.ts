@@ -6,15 +6,15 @@
  * - backups/ID.jsonl: a manifest, written last. It contains a header, a line for each part, and their checksum.
  */
 import { createHash } from "node:crypto";
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import type { ClusterState } from "../cluster-file/cluster-file.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { CommittedOffset } from "../../client/admin/committed-offsets.js";
-import type { SourceSetting } from "../copy/settings.js";
+import type { SourceSetting } from "../copy/target-topic-settings.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { Part } from "./parts.js";
+import type { Part } from "./include-exclude-options.js";
 import { GET_MAX_BYTES } from "./store/store.js";
 
 export const FORMAT = 1;

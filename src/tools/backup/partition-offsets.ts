@@ -3,7 +3,7 @@ import { Retriable } from "../../client/cluster/errors.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
-import { listOffsets } from "../../client/admin/offsets.js";
+import { listOffsets } from "../../client/admin/list-offsets.js";
 
 export interface Position {
   readonly offset: number;

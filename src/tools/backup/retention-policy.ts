@@ -3,7 +3,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Header, Measured } from "./manifest.js";
-import { type Part, PARTS } from "./parts.js";
+import { type Part, PARTS } from "./include-exclude-options.js";
 
 /** A backup is kept if either limit retains it. */
 export interface Keep {

@@ -2,7 +2,7 @@
 import { counted } from "../../platform/base/plurals.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { forEachConcurrently, type Pace } from "./concurrency.js";
+import { forEachConcurrently, type Pace } from "./concurrency-and-throttling.js";
 import { commandFor, readManifest, requireCatalog } from "./catalog.js";
 import { loadChunk } from "./data-file.js";
 import { type Chunk, chunkKey, CorruptBackupError, type StoredLog, sum } from "./manifest.js";

@@ -3,21 +3,35 @@
  * timeout, even from an unhealthy cluster. Secrets are redacted from all output.
  */
 import { thousands } from "../../platform/base/plurals.js";
-import type { EventsView } from "../../platform/base/events.js";
-import { describeEvents } from "../../client/admin/brokers.js";
+import type { EventsView } from "../../platform/base/cluster-event-types.js";
+import { describeEvents } from "../../client/admin/broker-diagnostics-and-unregister.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
-import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { faultText, type FaultFormatter } from "../../client/cluster/connection-error-messages.js";
+import { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { listDisks } from "../disks/list.js";
 import { listVoters } from "../voters/list-voters.js";
-import { explanationsContent, type Groups, groupsContent, groupsOf, statusContent, statusOf } from "./health.js";
+import {
+  explanationsContent,
+  type Groups,
+  groupsContent,
+  groupsOf,
+  statusContent,
+  statusOf,
+} from "./status-and-group-sections.js";
 import { eventsContent, topicsContent } from "./topics-and-events.js";
-import { brokersOf, metricsContent, type Node, reportsOf, settingsContent, versionsContent } from "./nodes.js";
-import { scrubbed, scrubbedData } from "./secrets.js";
-import { type Asking, type Content, reasonOf, type Section } from "./section.js";
-import type { Bundle } from "./text.js";
+import {
+  brokersOf,
+  metricsContent,
+  type Node,
+  reportsOf,
+  settingsContent,
+  versionsContent,
+} from "./per-node-sections.js";
+import { scrubbed, scrubbedData } from "./redact-secrets.js";
+import { type Asking, type Content, reasonOf, type Section } from "./section-collection-helpers.js";
+import type { Bundle } from "./format-support-bundle.js";
 
 /** Applies separately to node events and to partition events. */
 const EVENTS_MAX = 500;

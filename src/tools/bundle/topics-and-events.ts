@@ -1,19 +1,19 @@
 /** The support bundle's topic and event sections. Unhealthy topics come first, so the row limit drops healthy ones. */
 import { counted } from "../../platform/base/plurals.js";
-import type { EventsView } from "../../platform/base/events.js";
-import { table } from "../../platform/base/table.js";
+import type { EventsView } from "../../platform/base/cluster-event-types.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { describeConfigs } from "../../client/admin/configs.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { topicSizes } from "../cluster/disk-usage.js";
 import { topicSummary } from "../cluster/topics.js";
 import { eventText, missingTexts, partitionsText } from "../events/event-text.js";
-import { shownValue } from "./secrets.js";
-import { type Asking, bounded, type Content, reasonOf } from "./section.js";
+import { shownValue } from "./redact-secrets.js";
+import { type Asking, bounded, type Content, reasonOf } from "./section-collection-helpers.js";
 
 export async function topicsContent(client: KafkaClient, asking: Asking): Promise<Content> {
   const missing: string[] = [];

@@ -2,14 +2,14 @@
  * A cluster file declares a cluster's topics, groups, users, ACLs, quotas, schemas and settings. Resources that it does
  * not mention are left unchanged. See docs/operate/apply.md.
  *
- *     input-files.ts ─▶ yaml.ts ─┬─▶ read.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
- *                            └─▶ kubernetes.ts ─▶ strimzi.ts ─┘
- *     ClusterFile + ClusterState ─▶ plan.ts ─▶ changes ─▶ data-loss.ts
- *     ClusterState ─▶ write.ts ─▶ text
+ *     input-files.ts ─▶ yaml.ts ─┬─▶ parse-document-sections.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
+ *                            └─▶ parse-kubernetes-resources.ts ─▶ strimzi.ts ─┘
+ *     ClusterFile + ClusterState ─▶ plan-cluster-changes.ts ─▶ changes ─▶ topics-risking-data-loss.ts
+ *     ClusterState ─▶ generate-from-cluster.ts ─▶ text
  *
  * Several files and documents merge into one `ClusterFile`. source-locations.ts explains how a `line` also encodes its
  * file. Only input-files.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol,
- * and `testing/kit/cluster-file.ts` applies it to a test cluster.
+ * and `testing/kit/apply-cluster-definition.ts` applies it to a test cluster.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";

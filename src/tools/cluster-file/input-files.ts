@@ -1,8 +1,8 @@
 /** Expands input paths, which may be files or directories, into the files to parse. */
 import { sizeText } from "../../platform/format/sizes.js";
-import { type DirectoryEntry, readInputFile, readInputDirectory } from "../../platform/host/disk/input-file.js";
-import { absolutePath, pathBeside } from "../../platform/host/process/process.js";
-import type { Source } from "./documents.js";
+import { type DirectoryEntry, readInputFile, readInputDirectory } from "../../platform/host/disk/read-user-file.js";
+import { absolutePath, pathBeside } from "../../platform/host/process/args-env-stdio.js";
+import type { Source } from "./parse-all-documents.js";
 
 /** Limits both the size of each file and the total size. */
 export const FILE_MAX_BYTES = 16 * 2 ** 20;

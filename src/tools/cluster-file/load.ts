@@ -1,13 +1,13 @@
 /** Loads cluster files, and the passwords and schemas that they reference, from the local machine. */
 import { counted } from "../../platform/base/plurals.js";
-import { decodeText } from "../../platform/base/text-file.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { someNames } from "../../platform/format/lists.js";
-import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { absolutePath, environment } from "../../platform/host/process/process.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
+import { absolutePath, environment } from "../../platform/host/process/args-env-stdio.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
-import { readSources, type Source } from "./documents.js";
+import { readSources, type Source } from "./parse-all-documents.js";
 import { located, type Origin } from "./source-locations.js";
-import { loadSchemas } from "./schemas/files.js";
+import { loadSchemas } from "./schemas/load-schema-files.js";
 import type { WantedSubject } from "./schemas/desired-schemas.js";
 import { findSources, type Input } from "./input-files.js";
 import { unknownSettings } from "./unknown-settings.js";

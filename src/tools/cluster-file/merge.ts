@@ -1,7 +1,7 @@
 /** Merges several documents. Documents may supplement each other, but a value that is given twice must be identical. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { foldedTopicName } from "../../controller/metadata/topic-name.js";
-import { aclKey } from "./acls.js";
+import { aclKey } from "./parse-acl-entries.js";
 import {
   type ClusterFile,
   entityText,
@@ -13,8 +13,8 @@ import {
 } from "./cluster-file.js";
 import { fileIndexOf, lineInFile, locationText } from "./source-locations.js";
 import type { SchemaEntry } from "./schemas/desired-schemas.js";
-import { isSameValue, type Scope } from "./settings.js";
-import { amountText } from "../../platform/format/amounts.js";
+import { isSameValue, type Scope } from "./parse-settings.js";
+import { amountText } from "../../platform/format/setting-values-with-units.js";
 
 type Some<T> = readonly [T, ...T[]];
 

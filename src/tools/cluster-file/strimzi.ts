@@ -3,12 +3,12 @@
  * resource is never partially applied.
  */
 import { ANY, type Resource } from "../../protocol/security/acl/acl.js";
-import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
+import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import { CLIENT_QUOTAS } from "../../protocol/security/quotas/alter-validation.js";
-import { canMatchHost } from "./acls.js";
+import { canMatchHost } from "./parse-acl-entries.js";
 import { type ClusterFile, NOTHING, type SecretKey, type WantedAcl, type WantedTopic } from "./cluster-file.js";
-import { bare, type Collect, fieldsIn, itemsOf, required, textOf, textsOf } from "./fields.js";
-import { checkUserName, rateOf, topicOf } from "./read.js";
+import { bare, type Collect, fieldsIn, itemsOf, required, textOf, textsOf } from "./yaml-field-accessors.js";
+import { checkUserName, rateOf, topicOf } from "./parse-document-sections.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
 export interface Spec {

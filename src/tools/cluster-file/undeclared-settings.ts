@@ -4,7 +4,7 @@
  */
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterFile, ClusterState, WantedSetting } from "./cluster-file.js";
-import { amountText } from "../../platform/format/amounts.js";
+import { amountText } from "../../platform/format/setting-values-with-units.js";
 
 /** Throttle settings, which reassignments set and remove. */
 const THROTTLE = /\.throttled\./;

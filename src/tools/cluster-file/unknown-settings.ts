@@ -4,7 +4,7 @@
  */
 import { droppedText } from "../../controller/metadata/removed-kafka-settings.js";
 import type { ClusterFile, Problem, WantedSetting } from "./cluster-file.js";
-import { ruleOf, type Scope } from "./settings.js";
+import { ruleOf, type Scope } from "./parse-settings.js";
 
 export interface UnknownSetting extends WantedSetting {
   readonly scope: Scope;

@@ -3,7 +3,7 @@
  * zeros and large numbers keep their precision.
  */
 import * as yaml from "yaml";
-import { decodeText } from "../../platform/base/text-file.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { lineInFile } from "./source-locations.js";
 
 export type Tree =

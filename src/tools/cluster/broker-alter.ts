@@ -1,21 +1,27 @@
 /** `kontiki brokers alter`: changes dynamic broker configs, cluster-wide or for one broker. */
-import { table } from "../../platform/base/table.js";
-import { valueWithAmount } from "../../platform/format/amounts.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { valueWithAmount } from "../../platform/format/setting-values-with-units.js";
 import { named } from "../../platform/format/lists.js";
-import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../platform/base/wire-phrases.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../platform/base/stable-error-message-phrases.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { lossesByDefaults } from "../apply/confirm-topic-change.js";
-import { HIDDEN, scrubbed } from "../bundle/secrets.js";
-import { changeableName } from "../cluster-file/settings.js";
+import { HIDDEN, scrubbed } from "../bundle/redact-secrets.js";
+import { changeableName } from "../cluster-file/parse-settings.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
-import { type SettingChange, settingChanges, type ConfigOptions } from "../common/config-options.js";
-import { brokerIds, type BrokerSetting, readBrokerSettings, settingValueText, sourceText } from "./broker-config.js";
+import type { CommandResult } from "../common/command-result.js";
+import { type SettingChange, settingChanges, type ConfigOptions } from "../common/parse-setting-values.js";
+import {
+  brokerIds,
+  type BrokerSetting,
+  readBrokerSettings,
+  settingValueText,
+  sourceText,
+} from "./broker-config-command.js";
 
 const NOTHING = "nothing was changed";
 

@@ -1,21 +1,24 @@
 /** `kontiki brokers list|unregister`: lists brokers with their replica counts, and removes brokers. */
 import { counted } from "../../platform/base/plurals.js";
 import { isSamePath } from "../../platform/base/same-path.js";
-import { table } from "../../platform/base/table.js";
-import { addressText } from "../../platform/world/address.js";
-import { canUnregisterBrokers, unregisterBroker as unregister } from "../../client/admin/brokers.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import {
+  canUnregisterBrokers,
+  unregisterBroker as unregister,
+} from "../../client/admin/broker-diagnostics-and-unregister.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { type ClusterConnections, withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { silenceText } from "../../client/cluster/fault-text.js";
+import { silenceText } from "../../client/cluster/connection-error-messages.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { askQuorum } from "../voters/await-quorum-leader.js";
 import type { Placement } from "./partition-layout.js";
-import { brokerSettings } from "./settings.js";
+import { brokerSettings } from "./fetch-broker-configs.js";
 
 export interface BrokerInfo {
   readonly id: number;

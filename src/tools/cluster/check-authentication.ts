@@ -1,13 +1,13 @@
 /** The part of `kontiki check` that reads each broker's settings and reports listeners that bypass authentication. */
 import { canDescribeConfigs, type ConfigValues, describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
 import {
   authenticatesClients,
   type UnauthenticatedListener,
   unauthenticatedListeners,
 } from "../../protocol/security/unauthenticated-listeners.js";
-import { sharedLines } from "./broker-states.js";
+import { sharedLines } from "./broker-reported-problems.js";
 
 const CONNECT_MS = 5_000;
 

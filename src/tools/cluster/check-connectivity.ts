@@ -1,7 +1,7 @@
 /** `kontiki check`: connects to each broker's advertised address from this machine, and diagnoses failures. */
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
-import { addressText } from "../../platform/world/address.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import { canDescribeConfigs, configValues } from "../../client/admin/configs.js";
 import { UserError } from "../../client/cluster/errors.js";
 import {
@@ -9,13 +9,13 @@ import {
   tlsOptionsFor,
   type KafkaClient,
   type ConnectOptions,
-} from "../../client/cluster/kafka-client.js";
-import { isLoopback } from "../../node/addresses.js";
-import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/probe-listener.js";
-import { UNHEALTHY } from "../common/result.js";
-import { sharedLines } from "./broker-states.js";
+} from "../../client/cluster/single-broker-client.js";
+import { isLoopback } from "../../node/parse-addresses.js";
+import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/identify-advertised-server.js";
+import { UNHEALTHY } from "../common/command-result.js";
+import { sharedLines } from "./broker-reported-problems.js";
 import { authenticationLines, checkAuthentication, isAuthenticationVerified } from "./check-authentication.js";
-import { runningBrokers } from "./running-brokers.js";
+import { runningBrokers } from "./unreachable-broker-liveness.js";
 
 const PROBE_TIMEOUT_MS = 5_000;
 /** The setting to fix if clients are directed to a wrong address. */
@@ -23,7 +23,7 @@ const ADVERTISED = "advertised.listeners";
 
 const DIALLED_SETTING = "kontiki.advertise.dialled";
 
-/** Printed for a listener that has no advertised address. See src/broker/server/dialled-address.ts. */
+/** Printed for a listener that has no advertised address. See src/broker/server/per-client-advertised-host.ts. */
 const DIALLED: readonly string[] = [
   "",
   "This listener has no advertised address, so the address returned to a client depends on how the client connects:",

@@ -8,14 +8,14 @@ import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
 import { type Adviser, adviserFor } from "../common/suggested-commands.js";
 import type { QuorumStatus } from "../voters/await-quorum-leader.js";
-import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
-import { brokerProblems } from "./broker-states.js";
+import { describeMembers, laggingVoters, learnerNotes } from "../voters/voter-and-learner-status.js";
+import { brokerProblems } from "./broker-reported-problems.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
-import { certificateCaveats, certificateFindings, certificateLines } from "./certificates.js";
-import { deletedEarlyNotes, lossesByTopic } from "./deleted-early.js";
+import { certificateCaveats, certificateFindings, certificateLines } from "./certificate-status.js";
+import { deletedEarlyNotes, lossesByTopic } from "./disk-pressure-deletions.js";
 import {
   corruptReplicas,
   diskAdvice,
@@ -36,9 +36,9 @@ import {
   strandedNote,
   type UnhealthyPartition,
   whyUnhealthy,
-} from "./health.js";
+} from "./unhealthy-partition-causes.js";
 import type { Layout, Placement, TopicLayout } from "./partition-layout.js";
-import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
+import { memoryNotes, memoryPressures, memoryProblems } from "./memory-budget-warnings.js";
 import { overriddenCaveats, overriddenNotes, overriddenSettings } from "./overridden-settings.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
 import {
@@ -49,8 +49,8 @@ import {
   sharedRacksNote,
   sharedRacksText,
 } from "./rack-spread.js";
-import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
-import { unfinishedRestoreNote, unfinishedRestoreProblem } from "./restore-marker.js";
+import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication-status.js";
+import { unfinishedRestoreNote, unfinishedRestoreProblem } from "./detect-unfinished-restore.js";
 import {
   deletesByStoredDefault,
   exposureNotes,
@@ -58,9 +58,9 @@ import {
   storedDefaultNote,
   tooFewRacks,
   uncreatableTopics,
-} from "./setting-notes.js";
-import { visibleConfigs } from "./settings.js";
-import { missingBrokerNotes } from "./status-text.js";
+} from "./broker-setting-warnings.js";
+import { visibleConfigs } from "./fetch-broker-configs.js";
+import { missingBrokerNotes } from "./format-status-sections.js";
 
 export type DiskFindings = ReturnType<typeof diskFindings>;
 

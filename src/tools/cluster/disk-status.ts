@@ -1,13 +1,13 @@
 /** The `kontiki status` output for full or failed disks and corrupt logs: the effect, the cause and the remedy. */
 import { groupBy } from "../../platform/base/group-by.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { named, someNames } from "../../platform/format/lists.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { LogDir } from "../../client/admin/log-dirs.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type Adviser, adviserFor, commandOn } from "../common/suggested-commands.js";
-import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
+import { type DeletedEarly, deletedEarlyIn } from "./disk-pressure-deletions.js";
 import { type ClusterDisks, sizesIn } from "./disk-usage.js";
 
 /** A disk in the output of `kontiki status --json`. */

@@ -1,7 +1,7 @@
 /** Computes and formats which records `kontiki topics empty` deletes. Performs no I/O. */
 import { counted, thousands } from "../../platform/base/plurals.js";
-import type { Uuid } from "../../platform/base/ids.js";
-import { table } from "../../platform/base/table.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { isDate, type Moment, parseTime } from "../../platform/format/times.js";
 import { UsageError } from "../../client/cluster/errors.js";

@@ -5,23 +5,23 @@
 import { counted } from "../../platform/base/plurals.js";
 import { commaList, named } from "../../platform/format/lists.js";
 import { type Moment, timeText } from "../../platform/format/times.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { configValues } from "../../client/admin/configs.js";
-import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { deleteRecords, type TopicDescription } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { compareMetadata, currentLeaders } from "../../client/cluster/current-metadata.js";
+import { compareMetadata, currentLeaders } from "../../client/cluster/stale-metadata-checks.js";
 import { isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { commandOn } from "../common/suggested-commands.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
-import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
-import { offsetsInTopic } from "../groups/topic-offsets.js";
+import type { CommandResult } from "../common/command-result.js";
+import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schemas-topic-deletion-guard.js";
+import { offsetsInTopic } from "../groups/committed-offsets-for-topic.js";
 import {
   behindNotes,
   cutOf,

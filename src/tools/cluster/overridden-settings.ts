@@ -1,8 +1,8 @@
 /** Finds settings in a broker's configuration file that have no effect, because a dynamic value overrides them. */
 import type { Config } from "../../client/admin/configs.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import type { Adviser } from "../common/suggested-commands.js";
-import { sharedLines } from "./broker-states.js";
+import { sharedLines } from "./broker-reported-problems.js";
 
 export interface OverriddenSetting {
   readonly broker: number;

@@ -4,8 +4,8 @@ import { configValues } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { RESTORE_MARKER } from "./restore-marker.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { RESTORE_MARKER } from "./detect-unfinished-restore.js";
 
 /** Partitions with identical placement may share one object. */
 export interface Placement {

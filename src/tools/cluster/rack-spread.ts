@@ -3,9 +3,9 @@ import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { rackCount, type RackedBroker, Racks } from "../../platform/base/racks.js";
+import { rackCount, type RackedBroker, Racks } from "../../platform/base/rack-spread.js";
 import type { Adviser } from "../common/suggested-commands.js";
-import type { QuorumMember } from "../voters/members.js";
+import type { QuorumMember } from "../voters/voter-and-learner-status.js";
 import type { BrokerInfo } from "./brokers.js";
 import type { Layout } from "./partition-layout.js";
 

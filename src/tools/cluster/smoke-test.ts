@@ -4,17 +4,17 @@
  * interrupted runs without affecting concurrent runs.
  */
 import { counted } from "../../platform/base/plurals.js";
-import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { initProducerId } from "../../client/admin/producers.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { VERSION } from "../../client/connection/version.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { consume, type Consumed } from "../records/consume.js";
 import { produce } from "../records/produce.js";
 import { askQuorum } from "../voters/await-quorum-leader.js";
-import { describeMembers, laggingVoters } from "../voters/members.js";
+import { describeMembers, laggingVoters } from "../voters/voter-and-learner-status.js";
 import { createTopic, deleteTopic } from "./topics.js";
 
 const PREFIX = "kontiki-test-";

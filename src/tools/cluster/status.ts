@@ -1,22 +1,22 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
-import { table } from "../../platform/base/table.js";
-import { describeReplication } from "../../client/admin/replication.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
 import { adviserFor } from "../common/suggested-commands.js";
-import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { askQuorum, waitForElection } from "../voters/await-quorum-leader.js";
-import { brokerStates, hasHungDisk, rejectedBrokers } from "./broker-states.js";
-import { certificateFindings } from "./certificates.js";
+import { brokerStates, hasHungDisk, rejectedBrokers } from "./broker-reported-problems.js";
+import { certificateFindings } from "./certificate-status.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
 import { disksText } from "./disk-status.js";
 import { disksOf } from "./disk-usage.js";
-import { isPassing, partitionsTable, reasonsTable } from "./health.js";
+import { isPassing, partitionsTable, reasonsTable } from "./unhealthy-partition-causes.js";
 import { readLayout } from "./partition-layout.js";
-import { memoryPressures } from "./memory.js";
-import { readReplication } from "./replication.js";
-import { controllerText, quorumText } from "./status-text.js";
+import { memoryPressures } from "./memory-budget-warnings.js";
+import { readReplication } from "./replication-status.js";
+import { controllerText, quorumText } from "./format-status-sections.js";
 
 /** How long to recheck transient problems, such as those after a startup, before reporting them. */
 const SETTLE_MS = 1_500;

@@ -1,12 +1,12 @@
 /** `kontiki topics list|create|describe|delete|alter`, against any Kafka bootstrap address. */
 import { counted } from "../../platform/base/plurals.js";
-import type { Uuid } from "../../platform/base/ids.js";
-import { table } from "../../platform/base/table.js";
-import { valueWithAmount, withoutUnit } from "../../platform/format/amounts.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { valueWithAmount, withoutUnit } from "../../platform/format/setting-values-with-units.js";
 import { listed, named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type Config, describeConfigs, incrementalAlterConfigs, valuesOf } from "../../client/admin/configs.js";
-import { listKnownOffsets } from "../../client/admin/offsets.js";
+import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import type { Result } from "../../client/admin/results.js";
 import {
   createPartitions,
@@ -20,21 +20,21 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, rejectionIn, UserError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { isSameValue } from "../cluster-file/settings.js";
+import { isSameValue } from "../cluster-file/parse-settings.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { deleteTopicsById } from "../common/delete-topics-by-id.js";
-import type { CommandResult } from "../common/result.js";
-import { type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
-import { settingChanges, type ConfigOptions } from "../common/config-options.js";
-import { compactionTable, topicOnDisks } from "./compaction.js";
-import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
+import type { CommandResult } from "../common/command-result.js";
+import { type SchemaConsent, schemaLoss } from "../common/schemas-topic-deletion-guard.js";
+import { settingChanges, type ConfigOptions } from "../common/parse-setting-values.js";
+import { compactionTable, topicOnDisks } from "./topic-compaction-status.js";
+import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./disk-pressure-deletions.js";
 import { topicSizes } from "./disk-usage.js";
-import { retentionOf, retentionText } from "./retention-text.js";
-import { UNDER_PRESSURE } from "./settings.js";
+import { retentionOf, retentionText } from "./format-topic-retention.js";
+import { UNDER_PRESSURE } from "./fetch-broker-configs.js";
 
 const TIMEOUT_MS = 30_000;
 /** How much longer than the others a broker may take to accept a connection. */

@@ -1,11 +1,11 @@
 /**
  * Detects a local `kontiki dev` cluster from the client port of any of its nodes, in order to suggest `kontiki revive`.
  */
-import { isLoopback } from "../../node/addresses.js";
-import { isNameServed } from "../../platform/host/network/local-socket.js";
+import { isLoopback } from "../../node/parse-addresses.js";
+import { isNameServed } from "../../platform/host/network/unix-socket-json-rpc.js";
 import type { Remote } from "../../platform/world/network.js";
 import { DEFAULT_PORTS } from "./suggested-commands.js";
-import { addresses } from "./input-values.js";
+import { addresses } from "./parse-option-values.js";
 
 export const devSocketName = (port: number): string => `kontiki-dev-${port}`;
 

@@ -1,6 +1,6 @@
 /** Reads a file specified by the user. */
-import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { absolutePath } from "../../platform/host/process/process.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
+import { absolutePath } from "../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 /** @param option the command-line option, for the error message @throws UsageError */

@@ -1,8 +1,8 @@
 /** Formats the commands that messages suggest, so that they work when copied and pasted. */
-import { isLoopback } from "../../node/addresses.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { addresses } from "./input-values.js";
-import { quoted } from "../../platform/format/shell.js";
+import { isLoopback } from "../../node/parse-addresses.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { addresses } from "./parse-option-values.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 
 /** The ports in the default value of --bootstrap-server. */
 export const DEFAULT_PORTS: readonly number[] = [9092, 9093, 9094];

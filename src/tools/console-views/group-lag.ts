@@ -4,23 +4,23 @@
  */
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import type { GroupRow, GroupType } from "../../protocol/reports/groups.js";
-import type { LaggingGroup } from "../../protocol/reports/overview.js";
-import type { GroupSummary } from "../../client/admin/activity.js";
+import type { GroupRow, GroupType } from "../../protocol/reports/group-view-types.js";
+import type { LaggingGroup } from "../../protocol/reports/cluster-overview-types.js";
+import type { GroupSummary } from "../../client/admin/describe-broker-activity.js";
 import { describeGroup, listGroups } from "../../client/admin/groups.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { lagReasons } from "../explain/explain.js";
-import { offsetsOfGroup } from "../groups/coordinator.js";
+import { offsetsOfGroup } from "../groups/read-group-state.js";
 import { progress } from "../groups/lag.js";
-import { type Lagging, mayBeMarkers } from "../groups/marker-lag.js";
-import type { Loaded } from "./activity/cache.js";
+import { type Lagging, mayBeMarkers } from "../groups/lag-without-transaction-markers.js";
+import type { Loaded } from "./activity/load-cost-cache.js";
 import { loadLogs, type Logs } from "./activity/partition-offsets.js";
-import { lagsInView } from "./activity/marker-lag.js";
+import { lagsInView } from "./activity/lag-without-transaction-markers.js";
 import type { GroupLag } from "./activity/view-cache.js";
-import { responseWithin, COSTS, type ViewPoll } from "./activity/view-poll.js";
+import { responseWithin, COSTS, type ViewPoll } from "./activity/per-poll-broker-connections.js";
 
 export const NAMED_TOPICS = 3;
 /**

@@ -12,7 +12,7 @@ import type {
   GroupView,
   MemberRow,
   ShareDeliveries,
-} from "../../protocol/reports/groups.js";
+} from "../../protocol/reports/group-view-types.js";
 import type { ListQuery, Series, Span } from "../../protocol/reports/common-view-types.js";
 import { fetchOffsets } from "../../client/admin/committed-offsets.js";
 import {
@@ -25,17 +25,17 @@ import {
 import { describeHeld, describeShareGroupOffsets, type HeldPartition } from "../../client/admin/share-groups.js";
 import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { coordinatorOf } from "../../client/cluster/lookups.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { offsetsByKey, UnknownGroup } from "../groups/coordinator.js";
-import { sumGivenUp } from "../groups/discarded-records.js";
+import { offsetsByKey, UnknownGroup } from "../groups/read-group-state.js";
+import { sumGivenUp } from "../groups/share-discarded-record-totals.js";
 import { assumptionNotes, progress } from "../groups/lag.js";
 import { loadLogs, type Logs } from "./activity/partition-offsets.js";
-import { lagsInView } from "./activity/marker-lag.js";
+import { lagsInView } from "./activity/lag-without-transaction-markers.js";
 import type { ViewCache } from "./activity/view-cache.js";
 import { stepsOf, sumOfSteps } from "./activity/traffic.js";
-import { COSTS, type ViewPoll, withViewPoll } from "./activity/view-poll.js";
+import { COSTS, type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
 import { groupLags, NAMED_TOPICS, sumOfKnown, undoneOf } from "./group-lag.js";
 import { lagSeries } from "./group-lag-history.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";

@@ -1,20 +1,20 @@
 /** The console's cluster overview: health, nodes, traffic and lagging groups. */
 import { SPANS } from "../../platform/base/counter-history.js";
-import { addressText } from "../../platform/world/address.js";
-import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/cluster-overview-types.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
 import { askQuorum } from "../voters/await-quorum-leader.js";
-import { rejectedBrokers } from "../cluster/broker-states.js";
+import { rejectedBrokers } from "../cluster/broker-reported-problems.js";
 import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../cluster/diagnosis.js";
-import { activeController } from "../cluster/status-text.js";
+import { activeController } from "../cluster/format-status-sections.js";
 import { reviveAdvice } from "../common/find-dev-cluster.js";
-import { activityText, type QuorumInfo } from "../voters/members.js";
+import { activityText, type QuorumInfo } from "../voters/voter-and-learner-status.js";
 import { adviserFor } from "../common/suggested-commands.js";
 import type { ViewCache } from "./activity/view-cache.js";
 import { scanHealth, type HealthScan } from "./activity/partition-health.js";
 import { rounded, trafficOf } from "./activity/traffic.js";
-import { type ViewPoll, withViewPoll } from "./activity/view-poll.js";
+import { type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
 import { groupLags, undoneOf, withReasons } from "./group-lag.js";
 import { largest, pageOf, ROW_COST_MS } from "./paging.js";
 

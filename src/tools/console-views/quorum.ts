@@ -2,11 +2,11 @@
  * The console's view of the Raft quorum or ZooKeeper. One broker queries the controllers or ZooKeeper, and every other
  * broker reports its own state. This works without a quorum leader.
  */
-import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
-import type { QuorumView } from "../../protocol/reports/quorum.js";
+import type { BrokerReport } from "../../protocol/reports/raft-zookeeper-status.js";
+import type { QuorumView } from "../../protocol/reports/quorum-view-types.js";
 import { describeCoordination } from "../../client/admin/quorum.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { joinBrokers } from "../../protocol/reports/merge-broker-reports.js";
 
 /** The timeout for each additional broker, which responds from memory. */

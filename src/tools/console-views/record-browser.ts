@@ -12,20 +12,26 @@
  * key anywhere.
  */
 import { Semaphore } from "../../platform/base/semaphore.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../protocol/reports/records.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import type {
+  Direction,
+  NewRecords,
+  RecordsQuery,
+  RecordsStep,
+  ShownRecord,
+} from "../../protocol/reports/record-view-types.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { clusterTransport, hasRegistry } from "../../client/schemas/cluster-transport.js";
-import { INT32_MAX, startAt, wholeNumber } from "../common/input-values.js";
+import { INT32_MAX, startAt, wholeNumber } from "../common/parse-option-values.js";
 import type { CodecCache } from "../schemas/codec-cache.js";
-import { typed } from "./forms.js";
+import { typed } from "./form-parsing-helpers.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type OffsetRange, offsetRangesOf, heldNotes, withBounds } from "./records/offset-ranges.js";
-import { Merge } from "./records/merge.js";
-import { searchOf } from "./records/search.js";
+import { Merge } from "./records/merge-partitions-by-timestamp.js";
+import { searchOf } from "./records/search-filter.js";
 import { IN_LIST, shownRecords, WHOLE } from "./records/display-records.js";
 import { BoundedSchemaDecoder } from "./records/schema-decoder.js";
 import { TopicReader } from "./records/topic-reader.js";

@@ -1,8 +1,14 @@
 /** The console's views of the schema registry subjects that the user may read. */
 import type { ListQuery } from "../../protocol/reports/common-view-types.js";
-import type { IdView, SubjectRow, SubjectsView, SubjectVersion, SubjectView } from "../../protocol/reports/subjects.js";
+import type {
+  IdView,
+  SubjectRow,
+  SubjectsView,
+  SubjectVersion,
+  SubjectView,
+} from "../../protocol/reports/schema-subject-view-types.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { NoRegistry, unlessMissing } from "../../client/schemas/errors.js";
 import { RegistryClient, type Version } from "../../client/schemas/registry-client.js";

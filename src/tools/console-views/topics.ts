@@ -10,22 +10,22 @@ import type {
   TopicsQuery,
   TopicsView,
   TopicView,
-} from "../../protocol/reports/topics.js";
+} from "../../protocol/reports/topic-view-types.js";
 import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { UnknownTopic } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
-import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
-import { healthOf } from "../cluster/health.js";
+import { deletedEarlyNotesFor } from "../cluster/disk-pressure-deletions.js";
+import { healthOf } from "../cluster/unhealthy-partition-causes.js";
 import type { TopicLayout } from "../cluster/partition-layout.js";
 import { loadLogs, logsIn, NO_TOTALS } from "./activity/partition-offsets.js";
 import type { Census, TopicTotals, ViewCache } from "./activity/view-cache.js";
 import { HEALTHS, scanHealth } from "./activity/partition-health.js";
 import { trafficOf } from "./activity/traffic.js";
-import { COSTS, type ViewPoll, withViewPoll } from "./activity/view-poll.js";
+import { COSTS, type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
 import { groupLags } from "./group-lag.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
 

@@ -3,9 +3,9 @@
  * starting, so the cause is reported immediately but the lookup is retried.
  */
 import { rejectionIn } from "../../client/cluster/errors.js";
-import { coordinatorOf } from "../../client/cluster/lookups.js";
+import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { OFFSETS_TOPIC_NOT_CREATED } from "../../platform/base/wire-phrases.js";
+import { OFFSETS_TOPIC_NOT_CREATED } from "../../platform/base/stable-error-message-phrases.js";
 
 interface Advice {
   readonly warn: (text: string) => void;

@@ -2,35 +2,41 @@
  * `kontiki copy`: copies topics from another cluster, preserving offsets, and then copies their groups' offsets. The
  * source is only read, and the target's logs are the only progress state.
  *
- *   topic-selection.ts ─▶ topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts ─▶ records.ts ─▶ groups.ts ─▶ report.ts
+ *   topic-selection.ts ─▶ prepare-target-topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts ─▶ record-copy-loop.ts ─▶
+ *   copy-group-offsets.ts ─▶ format-progress-and-summary.ts
  *
- * records.ts uses tracked-topics.ts, partition.ts, resume.ts, batches.ts and disk-space-gate.ts.
+ * record-copy-loop.ts uses tracked-topics.ts, partition-position-tracker.ts, resume.ts, convert-fetched-batches.ts and
+ * disk-space-gate.ts.
  */
-import { initCodecs } from "../../protocol/records/codecs.js";
-import { addressText } from "../../platform/world/address.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import { addressText } from "../../platform/world/host-port-format.js";
 import { aimedAt } from "../common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { DiskSpaceResult } from "../disks/disk-space.js";
+import type { DiskSpaceResult } from "../disks/copy-restore-space-check.js";
 import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-usage.js";
-import { copyGroups } from "./groups.js";
-import { RecordsCopy } from "./records.js";
-import { arrivedText, planResult, progressText, resultOf } from "./report.js";
+import { copyGroups } from "./copy-group-offsets.js";
+import { RecordsCopy } from "./record-copy-loop.js";
+import { arrivedText, planResult, progressText, resultOf } from "./format-progress-and-summary.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
-import { currentLeaders, requireCurrentMetadata, requireCurrentTopics } from "../../client/cluster/current-metadata.js";
+import {
+  currentLeaders,
+  requireCurrentMetadata,
+  requireCurrentTopics,
+} from "../../client/cluster/stale-metadata-checks.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
 import { permissionFor } from "../../client/cluster/error-responses.js";
 import { needsOf, checkDiskSpaceForCopy } from "./size-estimate.js";
-import { checkSchemas } from "./schemas.js";
+import { checkSchemas } from "./check-schema-ids.js";
 import { TrackedTopics } from "./tracked-topics.js";
 import { TopicSelection } from "./topic-selection.js";
-import { planTopics, prepareTopics, type TopicPlan } from "./topics.js";
+import { planTopics, prepareTopics, type TopicPlan } from "./prepare-target-topics.js";
 import { addUsers, planUsers, withUsers } from "./users.js";
-import type { StoredUsers } from "../access/stored-users.js";
+import type { StoredUsers } from "../access/import-scram-credentials.js";
 
 const LOOK_EVERY_MS = 10_000;
 /** Outlasts the session timeouts of Kafka and ZooKeeper, after which a crashed broker is no longer listed. */

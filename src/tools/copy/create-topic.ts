@@ -1,10 +1,10 @@
 /** Creates a topic in the target, after the target has checked its settings, or adds partitions to one. */
 import { counted } from "../../platform/base/plurals.js";
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
-import type { Settings } from "../cluster/settings.js";
-import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
+import type { Settings } from "../cluster/fetch-broker-configs.js";
+import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./target-topic-settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";

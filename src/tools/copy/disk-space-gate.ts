@@ -1,16 +1,17 @@
 /**
- * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/disk-space.ts), so
- * that they neither reach the disk reserve nor cause records to be deleted. Between two polls of the disks, the gate
- * counts the admitted bytes. Writes by other producers are noticed only at the next poll.
+ * Admits the appends of a copy or restore only while every replica's disk has enough space
+ * (disks/copy-restore-space-check.ts), so that they neither reach the disk reserve nor cause records to be deleted.
+ * Between two polls of the disks, the gate counts the admitted bytes. Writes by other producers are noticed only at the
+ * next poll.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
-import { usableBytesOf, shortText, type TargetDisk } from "../disks/disk-space.js";
+import { usableBytesOf, shortText, type TargetDisk } from "../disks/copy-restore-space-check.js";
 import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { readDiskUsage } from "./disk-usage.js";
-import { NoDiskSpace } from "./requests.js";
+import { NoDiskSpace } from "./fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const LOOK_EVERY_MS = 5_000;

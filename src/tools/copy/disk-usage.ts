@@ -1,7 +1,7 @@
-/** Reads the disk usage of the target cluster of a copy or restore, as input for disks/disk-space.ts. */
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+/** Reads the disk usage of the target cluster of a copy or restore, as input for disks/copy-restore-space-check.ts. */
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { nullOnError, Retriable } from "../../client/cluster/errors.js";
-import { UNDER_PRESSURE } from "../cluster/settings.js";
+import { UNDER_PRESSURE } from "../cluster/fetch-broker-configs.js";
 import {
   type Incoming,
   isDeletedEarly,
@@ -10,7 +10,7 @@ import {
   type DiskSpaceResult,
   type Survey,
   type TargetDisk,
-} from "../disks/disk-space.js";
+} from "../disks/copy-restore-space-check.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";

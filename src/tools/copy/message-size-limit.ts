@@ -8,8 +8,8 @@ import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-r
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import type { Sides } from "./partition.js";
-import { settingsOf } from "./topics.js";
+import type { Sides } from "./partition-position-tracker.js";
+import { settingsOf } from "./prepare-target-topics.js";
 
 const LIMIT = "max.message.bytes";
 /** The timeout for reverting a limit. It is short because the copy has finished and the user is waiting. */

@@ -3,7 +3,7 @@
  * copy, provided that its last batch was copied. All earlier batches were then copied too, because a batch is appended
  * only directly after a verified batch.
  */
-import type { Extent } from "./requests.js";
+import type { Extent } from "./fetch-and-append-requests.js";
 
 export interface Found {
   /** The source's offset range, up to the high watermark. */

@@ -1,15 +1,15 @@
 /** Estimates how many bytes remain to be copied, and whether they fit on the target's disks. */
 import { positionOf, positions } from "../backup/partition-offsets.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import type { Incoming, DiskSpaceResult } from "../disks/disk-space.js";
+import type { Incoming, DiskSpaceResult } from "../disks/copy-restore-space-check.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { checkTargetDiskSpace } from "./disk-usage.js";
-import type { Extent } from "./requests.js";
+import type { Extent } from "./fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
 import { describeLogDirs, mayDescribeLogDirs, partitionSizes } from "../../client/admin/log-dirs.js";
-import type { TopicPlan } from "./topics.js";
+import type { TopicPlan } from "./prepare-target-topics.js";
 
 interface Both {
   readonly source: ClusterClient;

@@ -1,10 +1,17 @@
 /** A partition that copied or restored batches are appended to. Requests are not retried. */
 import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { isCopied, skip, SPAN_MAX } from "./batches.js";
-import { appendCopied, fetchCommitted, fetchError, type Extent, NoDiskSpace, type Place } from "./requests.js";
+import { isCopied, skip, SPAN_MAX } from "./convert-fetched-batches.js";
+import {
+  appendCopied,
+  fetchCommitted,
+  fetchError,
+  type Extent,
+  NoDiskSpace,
+  type Place,
+} from "./fetch-and-append-requests.js";
 import type { DiskSpaceGate } from "./disk-space-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";

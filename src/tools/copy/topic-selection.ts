@@ -5,9 +5,9 @@
  * match the whole name, as in MirrorMaker.
  */
 import { UsageError } from "../../client/cluster/errors.js";
-import { isError } from "../../platform/base/cross-realm.js";
+import { isError } from "../../platform/base/cross-realm-type-checks.js";
 import { someNames } from "../../platform/format/lists.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import { LinearRegex } from "../../protocol/security/linear-regex.js";
 
 export const isPattern = (word: string): boolean => /[^\w.-]/.test(word);

@@ -8,9 +8,16 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { addPartitions } from "./create-topic.js";
-import { PartitionCopy, type Sides } from "./partition.js";
+import { PartitionCopy, type Sides } from "./partition-position-tracker.js";
 import type { TopicSelection } from "./topic-selection.js";
-import { type Chosen, type CopiedTopic, listChosen, otherCount, planTopic, prepareTopics } from "./topics.js";
+import {
+  type Chosen,
+  type CopiedTopic,
+  listChosen,
+  otherCount,
+  planTopic,
+  prepareTopics,
+} from "./prepare-target-topics.js";
 
 /** A broker with stale metadata may not know a topic yet, so a topic counts as deleted only after this many polls. */
 const GONE_AFTER_LOOKS = 3;

@@ -13,8 +13,8 @@ import {
   takesHashes,
   usersOf,
   usersWithOtherHashes,
-} from "../access/stored-users.js";
-import type { CommandResult } from "../common/result.js";
+} from "../access/import-scram-credentials.js";
+import type { CommandResult } from "../common/command-result.js";
 
 const DENIED = { error: "CLUSTER_AUTHORIZATION_FAILED", message: null } as const;
 

@@ -2,15 +2,15 @@
  * Opens a share group's dead-letter topic with end offsets fixed at the start of the command. Later dead letters are
  * left for the next run, so records that fail again cannot cause an endless loop.
  */
-import { initCodecs } from "../../protocol/records/codecs.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { ownSettings } from "../groups/settings.js";
-import { type Letter, letterOf } from "./letter.js";
+import { type Letter, letterOf } from "./parse-dead-letter.js";
 import { PartitionClient } from "./partition-client.js";
-import { type Position, Progress } from "./progress.js";
+import { type Position, Progress } from "./redrive-checkpoint.js";
 
 const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
 

@@ -13,11 +13,11 @@ import {
 } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { CommandResult } from "../common/result.js";
-import { lookUpGroup } from "../groups/coordinator.js";
-import { givenUpText, sumGivenUp } from "../groups/discarded-records.js";
-import { unknownGroup } from "../groups/show.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { CommandResult } from "../common/command-result.js";
+import { lookUpGroup } from "../groups/read-group-state.js";
+import { givenUpText, sumGivenUp } from "../groups/share-discarded-record-totals.js";
+import { unknownGroup } from "../groups/list-and-describe.js";
 
 const NOT_COUNTED = "discarded records are counted only if all brokers run a recent version of Kontiki";
 

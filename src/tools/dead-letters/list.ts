@@ -1,14 +1,14 @@
 /** `kontiki dead-letters list`. */
 import { counted, thousands } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { timeText } from "../../platform/format/times.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { textOrBase64 } from "../records/consume.js";
-import type { Letter } from "./letter.js";
+import type { Letter } from "./parse-dead-letter.js";
 import { lettersIn, withDeadLetterTopic } from "./dead-letter-topic.js";
 
 /** The maximum length of a reason or value in the table. */
@@ -33,7 +33,8 @@ export async function listLetters(
   const { topic, total, letters } = data;
   if (total === 0)
     return { text: `no dead letters of group ${group} ${all ? "are" : "are pending"} in ${topic}`, data };
-  const read = registry && (await (await import("./decoded.js")).decodeLetters(registry, client.reach.clock, data));
+  const read =
+    registry && (await (await import("./decode-with-schemas.js")).decodeLetters(registry, client.reach.clock, data));
   const head = [
     "TIME",
     "TOPIC",

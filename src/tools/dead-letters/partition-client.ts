@@ -1,18 +1,18 @@
 /** Fetches from and produces to partition leaders, retrying across leader changes. */
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
-import type { NewRecord } from "../../protocol/records/builder.js";
-import { readRecords, type RecordView } from "../../protocol/records/record.js";
+import type { NewRecord } from "../../protocol/records/batch-builder.js";
+import { readRecords, type RecordView } from "../../protocol/records/record-reader.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { initProducerId, type ProducerId } from "../../client/admin/producers.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { LONG } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Outcome, Producer } from "../../client/producer/producer.js";
-import { fetchStored } from "../copy/requests.js";
+import { fetchStored } from "../copy/fetch-and-append-requests.js";
 
 const READ_BYTES = 512 * 1024;
 const BATCH_MAX_BYTES = 512 * 1024;

@@ -1,16 +1,16 @@
 /**
  * Republishes the records of one dead-letter partition in chunks. For each chunk it saves the end offsets of the target
- * partitions, produces the records, and commits the new position (see progress.ts).
+ * partitions, produces the records, and commits the new position (see redrive-checkpoint.ts).
  */
 import { crc32c } from "../../platform/base/crc32c.js";
-import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import type { Line } from "./partition-client.js";
-import { headerText, type Letter } from "./letter.js";
+import { headerText, type Letter } from "./parse-dead-letter.js";
 import { type DeadLetterTopic, type LetterRange, lettersIn } from "./dead-letter-topic.js";
-import type { Original, Originals } from "./originals.js";
-import type { Plan } from "./plan.js";
+import type { Original, Originals } from "./find-original-records.js";
+import type { Plan } from "./plan-redrive.js";
 
 /**
  * Headers added to each republished record: the intended group, so that other groups can skip the record, and the dead

@@ -1,16 +1,16 @@
 /** `kontiki disks list`: lists the log directories of all brokers, and the replicas that are moving between them. */
-import { table } from "../../platform/base/table.js";
-import { silenceText } from "../../client/cluster/fault-text.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { silenceText } from "../../client/cluster/connection-error-messages.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
-import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
+import { deletedEarlyNotesFor } from "../cluster/disk-pressure-deletions.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { named } from "../../platform/format/lists.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { bytesOf, disksOf, type BrokerDisk } from "./disks.js";
+import { bytesOf, disksOf, type BrokerDisk } from "./describe-log-dirs.js";
 
 const MOVES_SHOWN = 10;
 

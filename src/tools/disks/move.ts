@@ -5,21 +5,21 @@
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { alterReplicaLogDirs } from "../../client/admin/log-dirs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
-import { type BrokerDisk, bytesOf, diskNamed, disksOf } from "./disks.js";
-import { CopyProgress } from "./progress.js";
+import type { CommandResult } from "../common/command-result.js";
+import { type BrokerDisk, bytesOf, diskNamed, disksOf } from "./describe-log-dirs.js";
+import { CopyProgress } from "./replica-copy-progress.js";
 
 const LOOK_MS = 250;
 

@@ -9,14 +9,14 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
-import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { logDirectories } from "../reassign/cluster-state.js";
-import { diskNamed, disksOf } from "./disks.js";
-import { CopyProgress } from "./progress.js";
+import { diskNamed, disksOf } from "./describe-log-dirs.js";
+import { CopyProgress } from "./replica-copy-progress.js";
 
 const LOOK_MS = 500;
 

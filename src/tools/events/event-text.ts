@@ -10,7 +10,7 @@ import type {
   PartitionEvent,
   Reach,
   ReplicaCause,
-} from "../../platform/base/events.js";
+} from "../../platform/base/cluster-event-types.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";

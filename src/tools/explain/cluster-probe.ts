@@ -3,14 +3,14 @@
  * so one that hangs does not delay the others.
  */
 import { NetworkFault } from "../../platform/world/network.js";
-import { ZOOKEEPER } from "../../platform/base/wire-phrases.js";
+import { ZOOKEEPER } from "../../platform/base/stable-error-message-phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, rejectionIn, Retriable } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
-import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { canDescribeCluster, describeCluster } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { waitForElection } from "../voters/await-quorum-leader.js";
-import type { BrokerFacts, ExplainOptions } from "./facts.js";
+import type { BrokerFacts, ExplainOptions } from "./diagnosis-input-types.js";
 
 const PROBE_MS = 1_500;
 const KNOCK_MS = 500;

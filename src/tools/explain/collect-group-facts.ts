@@ -3,28 +3,28 @@
  * leaders.
  */
 import { counted } from "../../platform/base/plurals.js";
-import type { EventFilter } from "../../platform/base/events.js";
+import type { EventFilter } from "../../platform/base/cluster-event-types.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js";
 import { fetchOffsets } from "../../client/admin/committed-offsets.js";
 import { describeGroup, type GroupMember, isAbsent, ownersOf } from "../../client/admin/groups.js";
-import { listKnownOffsets } from "../../client/admin/offsets.js";
+import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import { describeHeld, describeShareGroupOffsets, type ShareOffset } from "../../client/admin/share-groups.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { coordinatorOf } from "../../client/cluster/lookups.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { UnknownGroup } from "../groups/coordinator.js";
+import { UnknownGroup } from "../groups/read-group-state.js";
 import { assumptionNotes, isAssumed, progress } from "../groups/lag.js";
-import { lagWithoutMarkers } from "../groups/marker-lag.js";
+import { lagWithoutMarkers } from "../groups/lag-without-transaction-markers.js";
 import { describeMetadata } from "../../client/admin/topics.js";
-import { type GroupFacts, type LocatedPartition, GRACE_PERIOD_MS, type Reading } from "./facts.js";
+import { type GroupFacts, type LocatedPartition, GRACE_PERIOD_MS, type Reading } from "./diagnosis-input-types.js";
 import { inspect, locate } from "./collect-partition-facts.js";
-import { rebalancesAt } from "./rebalances.js";
+import { rebalancesAt } from "./read-rebalance-history.js";
 import type { ClusterProbe } from "./cluster-probe.js";
 
 const OFFSETS_TOPIC = "__consumer_offsets";

@@ -1,24 +1,24 @@
 /**
  * Collects the leaders, replicas and offsets of partitions, and for a selected few also disks, transactions and events.
  */
-import type { EventFilter, EventsView } from "../../platform/base/events.js";
+import type { EventFilter, EventsView } from "../../platform/base/cluster-event-types.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { addressText } from "../../platform/world/address.js";
-import { describeEvents } from "../../client/admin/brokers.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import { describeEvents } from "../../client/admin/broker-diagnostics-and-unregister.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeLogDirs } from "../../client/admin/log-dirs.js";
-import { listKnownOffsets } from "../../client/admin/offsets.js";
+import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import { listPartitionReassignments } from "../../client/admin/reassignments.js";
-import { describeReplication } from "../../client/admin/replication.js";
+import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { eligibleLeaderReplicas, type Metadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { corruptReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
 import type { ClusterDisks } from "../cluster/disk-usage.js";
-import { readReplication } from "../cluster/replication.js";
+import { readReplication } from "../cluster/replication-status.js";
 import { missingTexts } from "../events/event-text.js";
-import type { BrokerFacts, ClusterFacts, LocatedPartition } from "./facts.js";
+import type { BrokerFacts, ClusterFacts, LocatedPartition } from "./diagnosis-input-types.js";
 import { holdingTransactions } from "./collect-transaction-facts.js";
 import type { ClusterProbe } from "./cluster-probe.js";
 

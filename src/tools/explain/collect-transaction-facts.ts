@@ -7,7 +7,7 @@ import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { describeTransactions } from "../transactions/query-coordinators.js";
 import { hangingTransactions, type OpenTransaction, openTransactions } from "../transactions/open-in-partitions.js";
-import type { LocatedPartition, TransactionFacts } from "./facts.js";
+import type { LocatedPartition, TransactionFacts } from "./diagnosis-input-types.js";
 import type { ClusterProbe } from "./cluster-probe.js";
 
 /** The result is keyed by `partitionKey`. */

@@ -5,15 +5,15 @@
 import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
-import type { Finding } from "../../protocol/reports/explanation.js";
+import type { Finding } from "../../protocol/reports/diagnosis-types.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
-import { diagnoseMembers, lagLines, lagOf, maybeSkippedIn, totalLag } from "./diagnose-members.js";
+import { diagnoseMembers, lagLines, lagOf, maybeSkippedIn, totalLag } from "./diagnose-consumer-lag.js";
 import { corruption, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
 import { diagnoseShareGroup, givenUp } from "./diagnose-share-group.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
-import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
+import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./diagnosis-input-types.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./finding-helpers.js";
 

@@ -1,8 +1,8 @@
 /** Finds brokers that reject a partition's or a group's new clients for lack of memory. */
-import type { ShareName } from "../../platform/world/memory-shares.js";
-import type { Finding } from "../../protocol/reports/explanation.js";
-import { memoryPressures, memoryProblems } from "../cluster/memory.js";
-import type { BrokerFacts } from "./facts.js";
+import type { ShareName } from "../../platform/world/memory-budget-split.js";
+import type { Finding } from "../../protocol/reports/diagnosis-types.js";
+import { memoryPressures, memoryProblems } from "../cluster/memory-budget-warnings.js";
+import type { BrokerFacts } from "./diagnosis-input-types.js";
 
 const SHARES: { readonly [Kind in "partition" | "group"]: readonly ShareName[] } = {
   partition: ["producers", "transactions", "requests", "responses", "connections"],

@@ -2,14 +2,14 @@
 import { counted, thousands } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
-import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
+import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/diagnosis-types.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { corruptionReason } from "../cluster/health.js";
+import { corruptionReason } from "../cluster/unhealthy-partition-causes.js";
 import { ELECT_LEADERS } from "../cluster/leader-skew.js";
-import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication.js";
+import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication-status.js";
 import { adviserFor, commandOn } from "../common/suggested-commands.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
-import { type ClusterFacts, type PartitionFacts, GRACE_PERIOD_MS } from "./facts.js";
+import { type ClusterFacts, type PartitionFacts, GRACE_PERIOD_MS } from "./diagnosis-input-types.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { gravestFirst, pastEvent, records, remedy } from "./finding-helpers.js";
 

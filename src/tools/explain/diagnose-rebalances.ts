@@ -3,11 +3,11 @@ import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
-import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
-import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalances.js";
+import type { Finding, Remedy } from "../../protocol/reports/diagnosis-types.js";
+import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalance-history-types.js";
 import type { GroupDescription } from "../../client/admin/groups.js";
-import { type GroupFacts, GRACE_PERIOD_MS } from "./facts.js";
-import { AWAITED_TEXTS } from "./rebalances.js";
+import { type GroupFacts, GRACE_PERIOD_MS } from "./diagnosis-input-types.js";
+import { AWAITED_TEXTS } from "./read-rebalance-history.js";
 import { ago, remedy, someLines } from "./finding-helpers.js";
 
 /**

@@ -2,16 +2,16 @@
  * Diagnoses one replica of a partition, and its broker. A cause is reported only if two sources agree or the broker
  * itself reports it.
  */
-import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/events.js";
+import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/cluster-event-types.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
+import type { Cause, Remedy } from "../../protocol/reports/diagnosis-types.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { hasHungDisk } from "../cluster/broker-states.js";
+import { hasHungDisk } from "../cluster/broker-reported-problems.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
-import { catchUpOf, catchUpText, noProgressAdvice } from "../cluster/replication.js";
+import { catchUpOf, catchUpText, noProgressAdvice } from "../cluster/replication-status.js";
 import { adviserFor } from "../common/suggested-commands.js";
-import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
+import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./diagnosis-input-types.js";
 import { pastEvent, remedy } from "./finding-helpers.js";
 
 /** How long a disk counts as slow after a slow fsync. */

@@ -4,13 +4,13 @@
  */
 import { thousands } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
-import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
+import type { Finding, Remedy } from "../../protocol/reports/diagnosis-types.js";
 import { type HeldRange, openGivenUp } from "../../client/admin/share-groups.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
-import { givenUpText, sumGivenUp } from "../groups/discarded-records.js";
-import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
-import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
+import { givenUpText, sumGivenUp } from "../groups/share-discarded-record-totals.js";
+import { lagLines, overdueOf, totalLag } from "./diagnose-consumer-lag.js";
+import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./diagnosis-input-types.js";
 import { ago, records, remedy, someLines, sumOf } from "./finding-helpers.js";
 
 /** A single failed delivery is normal, and is handled by a retry. */

@@ -2,34 +2,34 @@
  * The entry point of `explain/`, which diagnoses a partition or a group for `kontiki explain` and the console.
  *
  * 1. cluster-probe.ts and collect-*.ts query the cluster with short timeouts.
- * 2. facts.ts holds the results as plain data.
+ * 2. diagnosis-input-types.ts holds the results as plain data.
  * 3. diagnose-*.ts and timeline.ts are pure functions, which report only what the facts support.
- * 4. text.ts formats the result, whose type is in protocol/reports/explanation.ts.
+ * 4. format-diagnosis.ts formats the result, whose type is in protocol/reports/diagnosis-types.ts.
  */
 import { counted } from "../../platform/base/plurals.js";
-import { addressText } from "../../platform/world/address.js";
-import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/explanation.js";
-import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/diagnosis-types.js";
+import type { Rebalances } from "../../protocol/reports/rebalance-history-types.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UnknownTopic } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { aimedAt } from "../common/suggested-commands.js";
 import { reviveAdvice } from "../common/find-dev-cluster.js";
-import { UnknownGroup } from "../groups/coordinator.js";
-import { unknownGroup } from "../groups/show.js";
+import { UnknownGroup } from "../groups/read-group-state.js";
+import { unknownGroup } from "../groups/list-and-describe.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { diagnoseGroup } from "./diagnose-group.js";
-import { lagOf } from "./diagnose-members.js";
+import { lagOf } from "./diagnose-consumer-lag.js";
 import { diagnosePartition } from "./diagnose-partition.js";
-import type { ExplainOptions } from "./facts.js";
+import type { ExplainOptions } from "./diagnosis-input-types.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { groupFacts } from "./collect-group-facts.js";
 import { inspect, locate } from "./collect-partition-facts.js";
-import { rebalancesAt } from "./rebalances.js";
+import { rebalancesAt } from "./read-rebalance-history.js";
 import { ClusterProbe } from "./cluster-probe.js";
 import { eventEntries, rebalanceEntries } from "./timeline.js";
 

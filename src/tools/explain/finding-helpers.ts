@@ -1,7 +1,7 @@
 /** Helpers for formatting and ordering findings. */
 import { counted, thousands } from "../../platform/base/plurals.js";
-import type { ClusterEvent } from "../../platform/base/events.js";
-import type { Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
+import type { ClusterEvent } from "../../platform/base/cluster-event-types.js";
+import type { Finding, Remedy, Severity } from "../../protocol/reports/diagnosis-types.js";
 import { eventText } from "../events/event-text.js";
 import { durationText } from "../../platform/format/durations.js";
 

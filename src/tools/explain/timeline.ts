@@ -1,11 +1,11 @@
 /** Builds a timeline of partition events, their brokers' events, and group rebalances. */
-import type { ClusterEvent } from "../../platform/base/events.js";
-import type { TimelineEntry } from "../../protocol/reports/explanation.js";
-import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import type { ClusterEvent } from "../../platform/base/cluster-event-types.js";
+import type { TimelineEntry } from "../../protocol/reports/diagnosis-types.js";
+import type { Rebalances } from "../../protocol/reports/rebalance-history-types.js";
 import { eventText, partitionsText } from "../events/event-text.js";
 import { rebalanceText } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
-import type { PartitionFacts } from "./facts.js";
+import type { PartitionFacts } from "./diagnosis-input-types.js";
 
 type Kind = ClusterEvent["kind"];
 

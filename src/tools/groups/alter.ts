@@ -2,13 +2,13 @@
  * `kontiki groups alter`: changes the configs of a group, which need not exist yet. Values are parsed as in a cluster
  * file.
  */
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { readSetting } from "../cluster-file/settings.js";
-import { amountText } from "../../platform/format/amounts.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { readSetting } from "../cluster-file/parse-settings.js";
+import { amountText } from "../../platform/format/setting-values-with-units.js";
 import { attempt, Mistake } from "../cluster-file/yaml.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { changeSettings, ownSettings } from "./settings.js";
 
 export interface AlterGroupOptions {

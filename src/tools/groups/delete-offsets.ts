@@ -1,21 +1,21 @@
 /** `kontiki groups delete --topic`: deletes the offsets of topics that a group no longer reads (KIP-496). */
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { someNames } from "../../platform/format/lists.js";
 import { deleteOffsets } from "../../client/admin/committed-offsets.js";
 import { isAbsent } from "../../client/admin/groups.js";
 import { deleteShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { isRejectedWith, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { CommandResult } from "../common/result.js";
-import { lookUpGroup } from "./coordinator.js";
+import type { CommandResult } from "../common/command-result.js";
+import { lookUpGroup } from "./read-group-state.js";
 import { requireEmptyGroup } from "./reset.js";
 import type { Change, TopicChoice } from "./reset-plan.js";
-import { unknownGroup } from "./show.js";
+import { unknownGroup } from "./list-and-describe.js";
 
 const NOTHING = "nothing was deleted";
 

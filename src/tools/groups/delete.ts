@@ -1,14 +1,14 @@
 /** `kontiki groups delete`: deletes groups without members, and their committed offsets. */
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { deleteGroup, isAbsent } from "../../client/admin/groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { rejectionIn, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { CommandResult } from "../common/result.js";
-import { lookUpGroup } from "./coordinator.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { CommandResult } from "../common/command-result.js";
+import { lookUpGroup } from "./read-group-state.js";
 import { requireEmptyGroup } from "./reset.js";
-import { unknownGroup } from "./show.js";
+import { unknownGroup } from "./list-and-describe.js";
 
 /** Validates all groups first, so that nothing is deleted if a name is wrong. */
 export async function deleteGroups(

@@ -3,7 +3,7 @@
  * the partition leaders.
  */
 import { counted } from "../../platform/base/plurals.js";
-import { type Cell, table } from "../../platform/base/table.js";
+import { type Cell, table } from "../../platform/base/terminal-table.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { type GroupDescription, ownersOf, releasedName } from "../../client/admin/groups.js";
@@ -16,13 +16,13 @@ import {
 import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { CommandResult } from "../common/result.js";
-import { givenUpText, type OpenGivenUp, sumGivenUp } from "./discarded-records.js";
+import type { CommandResult } from "../common/command-result.js";
+import { givenUpText, type OpenGivenUp, sumGivenUp } from "./share-discarded-record-totals.js";
 import { knownBounds } from "./lag.js";
-import { membersData } from "./members.js";
+import { membersData } from "./format-members.js";
 
 /** The maximum number of in-flight ranges in the text output. `--json` includes all of them. */
 const RANGES_SHOWN = 20;

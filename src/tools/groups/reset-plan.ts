@@ -1,5 +1,5 @@
 /** Computes the new offsets for `kontiki groups reset`, and parses the files that repeat or undo a reset. */
-import { decodeText } from "../../platform/base/text-file.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";

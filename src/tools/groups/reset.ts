@@ -4,7 +4,7 @@
  */
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { commitOffsets, deleteOffsets } from "../../client/admin/committed-offsets.js";
@@ -12,17 +12,17 @@ import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { StartAt } from "../common/input-values.js";
+import type { StartAt } from "../common/parse-option-values.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
-import { lookUpGroup } from "./coordinator.js";
+import type { CommandResult } from "../common/command-result.js";
+import { lookUpGroup } from "./read-group-state.js";
 import { type Bounds, boundsOf } from "./lag.js";
-import { lagWithoutMarkers } from "./marker-lag.js";
+import { lagWithoutMarkers } from "./lag-without-transaction-markers.js";
 import { askedOffset, type Change, type Goal, resetOffset, type TopicChoice, type Wanted } from "./reset-plan.js";
-import { similarGroup, unknownGroup } from "./show.js";
+import { similarGroup, unknownGroup } from "./list-and-describe.js";
 
 export interface ResetOptions {
   readonly goal: { readonly to: StartAt } | { readonly shift: number } | { readonly wanted: Wanted };

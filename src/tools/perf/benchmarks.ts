@@ -1,14 +1,14 @@
 /** The three tests of `kontiki perf`. Each uses the same connections for its warm-up and its measured phase. */
 import { toHex } from "../../platform/base/bytes.js";
-import { eachRecord } from "../../protocol/records/record.js";
-import { Batches, MARK } from "./batches.js";
+import { eachRecord } from "../../protocol/records/record-reader.js";
+import { Batches, MARK } from "./prebuilt-record-batches.js";
 import { Consumer } from "./consumer.js";
 import type { Leaders, Range } from "./leaders.js";
 import { LeaderConnections } from "./leader-connections.js";
 import type { PerfOptions } from "./options.js";
-import { type Phase, RECORD_OVERHEAD_BYTES } from "./plan.js";
+import { type Phase, RECORD_OVERHEAD_BYTES } from "./test-durations-and-rates.js";
 import { produce } from "./producer.js";
-import { addLatencies, Schedule, type Slice } from "./schedule.js";
+import { addLatencies, Schedule, type Slice } from "./record-send-schedule.js";
 import { type Ending, Counters } from "./counters.js";
 
 /** After producing has ended, an end-to-end test stops waiting if no record arrives for this long. */

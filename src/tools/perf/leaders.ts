@@ -3,13 +3,13 @@
  * workload.
  */
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Uuid } from "../../platform/base/ids.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
 import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 
 /** A short timeout, so that a frozen broker does not delay the discovery of the new leaders. */
 const METADATA_MS = 1_000;

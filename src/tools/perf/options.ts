@@ -1,7 +1,7 @@
 /** The options of `kontiki perf`, and their parsers. */
 import type { CodecName } from "../../protocol/records/batch.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount, type Reader } from "../common/input-values.js";
+import { byteCount, type Reader } from "../common/parse-option-values.js";
 
 export const TESTS = ["produce", "consume", "end-to-end"] as const;
 export type TestName = (typeof TESTS)[number];

@@ -6,18 +6,18 @@
  *                                             consumer ─┴─ connections ── leaders
  */
 import { thousands } from "../../platform/base/plurals.js";
-import type { Uuid } from "../../platform/base/ids.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { Leaders } from "./leaders.js";
 import type { PerfOptions, TestName } from "./options.js";
-import { type Phase, type Plan, planOf, type TestPlan, WARM_UP_SHARE } from "./plan.js";
-import { msText, perfReport } from "./report.js";
-import { resultOf, type TestResult } from "./result.js";
+import { type Phase, type Plan, planOf, type TestPlan, WARM_UP_SHARE } from "./test-durations-and-rates.js";
+import { msText, perfReport } from "./format-benchmark-report.js";
+import { resultOf, type TestResult } from "./json-test-result.js";
 import { type Ending, Counters } from "./counters.js";
 import { type Bench, consumeTest, endToEndTest, produceTest, type Test } from "./benchmarks.js";
 import { chooseTopic, create, freeBytes, remove, type Topic } from "./topic.js";

@@ -3,9 +3,9 @@
  * read unless `--write-to-existing` is given.
  */
 import { toHex } from "../../platform/base/bytes.js";
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { nullOnError, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
 import { accepted, createTopic } from "../cluster/topics.js";
 import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -15,7 +15,7 @@ import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
-import { spareBytes } from "./plan.js";
+import { spareBytes } from "./test-durations-and-rates.js";
 
 const PARTITIONS = { perBroker: 2, max: 24 };
 const REPLICAS = 3;

@@ -1,13 +1,13 @@
 /** `kontiki check --production`: verifies the production checklist, and prints a remedy for each failure. */
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { adviserFor } from "../common/suggested-commands.js";
-import { UNHEALTHY } from "../common/result.js";
+import { UNHEALTHY } from "../common/command-result.js";
 import { CHECKLIST, type Level } from "./checklist.js";
-import { type ProductionFacts, readFacts } from "./facts.js";
+import { type ProductionFacts, readFacts } from "./collect-checklist-inputs.js";
 
 interface ProductionOptions {
   /** The names of checks whose findings the operator accepts. */

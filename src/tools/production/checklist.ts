@@ -2,16 +2,16 @@
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { commaList, named, someNames } from "../../platform/format/lists.js";
-import { releaseToUse } from "../../platform/host/process/runtime-version.js";
+import { releaseToUse } from "../../platform/host/process/vulnerable-nodejs-versions.js";
 import { unencryptedListeners } from "../../protocol/security/unauthenticated-listeners.js";
-import { sharedLines } from "../cluster/broker-states.js";
-import { certificateLines } from "../cluster/certificates.js";
+import { sharedLines } from "../cluster/broker-reported-problems.js";
+import { certificateLines } from "../cluster/certificate-status.js";
 import { MIN_ISR, overriddenNotes } from "../cluster/overridden-settings.js";
 import { quorumRackNote, sharedRacksNote } from "../cluster/rack-spread.js";
-import { INTERNAL } from "../cluster/setting-notes.js";
-import { UNDER_PRESSURE } from "../cluster/settings.js";
+import { INTERNAL } from "../cluster/broker-setting-warnings.js";
+import { UNDER_PRESSURE } from "../cluster/fetch-broker-configs.js";
 import { type Adviser, commandOn } from "../common/suggested-commands.js";
-import { DURABLE, type HostFacts, type ProductionFacts, type TopicFacts, UNCLEAN } from "./facts.js";
+import { DURABLE, type HostFacts, type ProductionFacts, type TopicFacts, UNCLEAN } from "./collect-checklist-inputs.js";
 
 /** "warning": the finding may be a deliberate choice. "unknown": the required data could not be read. */
 export type Level = "failed" | "unknown" | "warning";

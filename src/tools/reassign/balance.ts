@@ -3,16 +3,16 @@ import { reassign, type ReassignOptions } from "./reassign.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { type ClusterState, clusterState, possibleMoves } from "./cluster-state.js";
 import { counted } from "../../platform/base/plurals.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { clearThrottles } from "./throttle.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { MAX_DISK_USAGE, type Move, planBalance } from "./placement.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { leaderSkew, leaderSkewNote } from "../cluster/leader-skew.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { rackCount, Racks } from "../../platform/base/racks.js";
+import { rackCount, Racks } from "../../platform/base/rack-spread.js";
 import { sharedRacksText } from "../cluster/rack-spread.js";
 
 export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {

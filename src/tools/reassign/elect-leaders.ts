@@ -1,17 +1,17 @@
 /** `kontiki brokers elect-leaders`: a preferred leader election, verified against the metadata afterwards. */
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { someNames } from "../../platform/format/lists.js";
 import { electPreferredLeaders } from "../../client/admin/elections.js";
 import { describeMetadata, type PartitionDescription } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UnknownTopic } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, rejectionOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 
 /** Bounds the work of the controller for one request. */
 const PARTITIONS_PER_REQUEST = 1_000;

@@ -1,15 +1,15 @@
 /** `kontiki topics move`: reassigns a topic's replicas to other brokers, while the topic stays online. */
 import { counted } from "../../platform/base/plurals.js";
-import { nodeId, type NodeId } from "../../platform/base/ids.js";
+import { nodeId, type NodeId } from "../../platform/base/branded-id-types.js";
 import { named } from "../../platform/format/lists.js";
 import { configValues } from "../../client/admin/configs.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { Racks } from "../../platform/base/racks.js";
+import { Racks } from "../../platform/base/rack-spread.js";
 import { existingTopic } from "../cluster/topics.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { cancelDiskMoves } from "../disks/move.js";
 import { clusterState, movingPartitions, type PartitionState } from "./cluster-state.js";
 import type { Move } from "./placement.js";

@@ -4,7 +4,7 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { type RackedBroker, Racks } from "../../platform/base/racks.js";
+import { type RackedBroker, Racks } from "../../platform/base/rack-spread.js";
 import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";

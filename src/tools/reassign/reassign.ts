@@ -8,7 +8,7 @@ import { alterPartitionReassignments, type ReassignmentTarget } from "../../clie
 import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { unchangedCommand } from "../../client/cluster/fault-text.js";
+import { unchangedCommand } from "../../client/cluster/connection-error-messages.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";

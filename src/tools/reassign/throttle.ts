@@ -6,10 +6,10 @@
 import { type ConfigChange, configValues, incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { brokerConfigs } from "../cluster/settings.js";
+import { brokerConfigs } from "../cluster/fetch-broker-configs.js";
 import { clusterState, untilDecided } from "./cluster-state.js";
 import type { Move } from "./placement.js";
 

@@ -8,13 +8,13 @@
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import { LONG, retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/promise-timeout.js";
 import { GroupMember, mustRejoin, SESSION_MS } from "./group-member.js";
 import type { Printer } from "./printer.js";
-import type { ReadTopics } from "./read-topics.js";
-import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
+import type { ReadTopics } from "./topics-and-start-offsets.js";
+import { GIVE_UP_MS, Reader, type ReadPlan } from "./partition-reader.js";
 
 const HEARTBEAT_MS = 1_000;
 /** How often the group leader checks for added partitions. */

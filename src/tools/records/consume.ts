@@ -3,9 +3,9 @@
  *
  *   ReadTopics ─▶ Reader ─▶ Printer ─▶ Output       with a group, a GroupConsumer makes a Reader for each assignment
  */
-import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -13,15 +13,15 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { groupBy } from "../../platform/base/group-by.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Moment } from "../../platform/format/times.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
-import { decodedJson, schemasOf, withField } from "../schemas/decoded-text.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
+import { decodedJson, schemasOf, withField } from "../schemas/format-decoded-records.js";
 import { GroupConsumer } from "./consume-group.js";
 import { bytesOf, type Consumed, type Select } from "./fetch-records.js";
 import { inTimeOrder, lastOfPartition } from "./last-records.js";
-import type { Printed } from "./line-format.js";
+import type { Printed } from "./consume-format-string.js";
 import { type Output, Printer } from "./printer.js";
-import { type From, ReadTopics, type Start } from "./read-topics.js";
-import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
+import { type From, ReadTopics, type Start } from "./topics-and-start-offsets.js";
+import { GIVE_UP_MS, Reader, type ReadPlan } from "./partition-reader.js";
 
 export type { Consumed, Output };
 

@@ -1,13 +1,13 @@
 /** One Fetch request to a leader, and the records in its response. */
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { AbortedRecords } from "../../protocol/records/aborted-records.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
-import { eachRecord, type RecordView } from "../../protocol/records/record.js";
+import { eachRecord, type RecordView } from "../../protocol/records/record-reader.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
 

@@ -2,12 +2,12 @@
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { coordinatorOf } from "../../client/cluster/lookups.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { quoted } from "../../platform/format/shell.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import {
   ConsumerProtocolAssignment,
@@ -18,7 +18,7 @@ import { JoinGroupRequest, JoinGroupResponse } from "../../protocol/wire/message
 import { HeartbeatRequest, HeartbeatResponse } from "../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/wire/messages/13-leave-group.js";
 import { SyncGroupRequest, SyncGroupResponse } from "../../protocol/wire/messages/14-sync-group.js";
-import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
+import { ProtocolError, Reader } from "../../protocol/wire/message-declaration-dsl.js";
 import { assign, STRATEGIES } from "./assignors.js";
 
 /** How long the group waits for this member after a `kill -9`. */

@@ -1,6 +1,6 @@
 /** Converts a line of `kcat -J` to the form of `kontiki consume --json`. Pure. */
 import { asBuffer } from "../../protocol/records/batch.js";
-import { BadLine, objectOf } from "./json-records.js";
+import { BadLine, objectOf } from "./parse-json-record.js";
 
 /** With one of these fields, kcat has replaced the record's bytes with decoded Avro, or with null after an error. */
 const AVRO_FIELDS: readonly string[] = ["key_schema_id", "value_schema_id", "key_error", "payload_error"];

@@ -1,5 +1,5 @@
 /** `kontiki consume --key`. */
-import type { MapEntries } from "../../protocol/schemas/format.js";
+import type { MapEntries } from "../../protocol/schemas/schema-format-interface.js";
 import type { RecordDecoder } from "../schemas/record-decoder.js";
 import type { Consumed, Select } from "./fetch-records.js";
 import { isSameJson, jsonIn } from "./same-json.js";

@@ -3,7 +3,7 @@
  * markers and aborted records also have offsets.
  */
 import { Retriable } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { type Consumed, type FetchRange, fetchRecords, type Select } from "./fetch-records.js";

@@ -3,24 +3,24 @@
  * replicas.
  */
 import { counted } from "../../platform/base/plurals.js";
-import { initCodecs } from "../../protocol/records/codecs.js";
+import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
-import { missingPartition, topicLimits } from "../../client/producer/limits.js";
+import { missingPartition, topicLimits } from "../../client/producer/topic-limit-checks.js";
 import { newProducerId } from "../../client/producer/producer.js";
-import type { CommandResult } from "../common/result.js";
-import { asJsonLines } from "./json-documents.js";
-import { BadLine } from "./json-records.js";
-import { LineRecords, type RecordOptions } from "./line-records.js";
-import { LoadCheck, type SchemaCheck } from "./load-check.js";
-import { type Line, Rounds } from "./produce-rounds.js";
-import { WrittenLines } from "./written-lines.js";
-import { readAhead, Stopping } from "./read-ahead.js";
-import { asUtf8Lines, linesOf, LineTooLong } from "./record-input.js";
-import { ResumePoint } from "./resume-point.js";
+import type { CommandResult } from "../common/command-result.js";
+import { asJsonLines } from "./json-to-json-lines.js";
+import { BadLine } from "./parse-json-record.js";
+import { LineRecords, type RecordOptions } from "./input-lines-to-records.js";
+import { LoadCheck, type SchemaCheck } from "./validate-produce-input.js";
+import { type Line, Rounds } from "./send-input-in-chunks.js";
+import { WrittenLines } from "./produced-line-tracker.js";
+import { readAhead, Stopping } from "./produce-input-read-ahead.js";
+import { asUtf8Lines, linesOf, LineTooLong } from "./split-input-lines.js";
+import { ResumePoint } from "./produce-resume-hint.js";
 
-export { keyAndValue, type NullText } from "./line-records.js";
+export { keyAndValue, type NullText } from "./input-lines-to-records.js";
 
 /** The limit for a line that may be larger than its record, because it is JSON or will be compressed. */
 const LINE_MAX_BYTES = 256 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /** Compares JSON by value, with all digits of long numbers. Pure. */
-import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
+import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/schema-format-interface.js";
 import {
   isJsonArray,
   isJsonObject,

@@ -4,14 +4,14 @@ import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/promise-timeout.js";
 import { asBuffer } from "../../protocol/records/batch.js";
-import type { RecordHeader } from "../../protocol/records/record.js";
-import { readFramed, type RecordPart } from "../../protocol/schemas/framing.js";
+import type { RecordHeader } from "../../protocol/records/record-reader.js";
+import { readFramed, type RecordPart } from "../../protocol/schemas/schema-id-framing.js";
 import { isJsonObject, type Json } from "../../protocol/schemas/lossless-json.js";
 import { type Decoded, PLAIN, RecordDecoder } from "../schemas/record-decoder.js";
-import type { Difference } from "./decoded-edits.js";
-import { headersOf, isObject, savedBytes } from "./json-records.js";
-import type { SchemaCheck } from "./load-check.js";
-import type { Line, Saved } from "./produce-rounds.js";
+import type { Difference } from "./detect-decoded-field-edits.js";
+import { headersOf, isObject, savedBytes } from "./parse-json-record.js";
+import type { SchemaCheck } from "./validate-produce-input.js";
+import type { Line, Saved } from "./send-input-in-chunks.js";
 import { jsonIn } from "./same-json.js";
 
 /** A warning must not make writes depend on the registry's availability. */
@@ -47,7 +47,7 @@ class PartCheck {
   readonly #isEncoded: boolean;
   readonly #subject: string;
   #subjectExists: boolean | undefined;
-  #edits: typeof import("./decoded-edits.js") | undefined;
+  #edits: typeof import("./detect-decoded-field-edits.js") | undefined;
 
   constructor(
     readonly part: RecordPart,
@@ -142,7 +142,7 @@ class PartCheck {
     const text = asBuffer(line).toString();
     // An untouched line needs no exact parser. JSON.parse() has rounded long numbers, so the text must match too.
     if (text.includes(read.json) && JSON.stringify(memberOf(fields["decoded"], this.part)) === read.json) return SAME;
-    this.#edits ??= await import("./decoded-edits.js");
+    this.#edits ??= await import("./detect-decoded-field-edits.js");
     return this.#edits.differences(fieldOf(fieldOf(jsonIn(text), "decoded"), this.part), read);
   }
 

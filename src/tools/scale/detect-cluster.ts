@@ -2,8 +2,8 @@
  * Detects whether a cluster exists. An unresponsive cluster must not be mistaken for an absent one, or its nodes would
  * be removed with their data.
  */
-import { type DialEnd, dialOnce, isAbsent, majorityMayRun } from "../../platform/world/dial-once.js";
-import type { Address, ConnectOptions } from "../../client/cluster/kafka-client.js";
+import { type DialEnd, dialOnce, isAbsent, majorityMayRun } from "../../platform/world/tcp-port-probe.js";
+import type { Address, ConnectOptions } from "../../client/cluster/single-broker-client.js";
 
 /**
  * - absent: the host name does not resolve, as before the first start

@@ -8,21 +8,21 @@
  */
 import { counted } from "../../platform/base/plurals.js";
 import { named } from "../../platform/format/lists.js";
-import { NO_CLUSTER_YET } from "../../platform/base/wire-phrases.js";
+import { NO_CLUSTER_YET } from "../../platform/base/stable-error-message-phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/single-broker-client.js";
 import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/brokers.js";
 import { status } from "../cluster/status.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { drainBrokers, uncordon } from "../reassign/drain.js";
 import { askQuorum } from "../voters/await-quorum-leader.js";
 import { setVoters } from "../voters/set-voters.js";
-import { checkRemovedLogDirs, type WantedLogDirs } from "./removed-log-dirs.js";
+import { checkRemovedLogDirs, type WantedLogDirs } from "./log-dir-removal-check.js";
 import { isQuorumDown, lastingPresence } from "./detect-cluster.js";
-import { raiseInternalFactors } from "./replication-factor.js";
-import { isUnfinishedRestore } from "../cluster/restore-marker.js";
-import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
+import { raiseInternalFactors } from "./raise-internal-topic-replication.js";
+import { isUnfinishedRestore } from "../cluster/detect-unfinished-restore.js";
+import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart-safety-check.js";
 
 export interface ScaleOptions extends TargetNodes {
   /** The reassignment throttle in bytes per second, or null for no limit. */

@@ -2,13 +2,13 @@
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { assert } from "../../platform/base/assert.js";
-import { table } from "../../platform/base/table.js";
-import { breakText } from "../cluster-file/schemas/compare.js";
-import { loadSchemas } from "../cluster-file/schemas/files.js";
-import { planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { breakText } from "../cluster-file/schemas/check-compatibility.js";
+import { loadSchemas } from "../cluster-file/schemas/load-schema-files.js";
+import { planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan-registrations.js";
 import { Registrar } from "../cluster-file/schemas/register.js";
 import type { SchemaEntry, WantedSubject } from "../cluster-file/schemas/desired-schemas.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { similarSubject } from "./subjects.js";
 
 /** Returns the subjects of the schema's imports, followed by its own subject. @throws UsageError */

@@ -1,7 +1,7 @@
 /** A bounded cache of registry lookups. Users must not share a cache, because their permissions differ. */
 import type { SchemaRule } from "../../client/schemas/responses.js";
-import type { RecordCodec, SchemaType } from "../../protocol/schemas/format.js";
-import type { SchemaId } from "../../protocol/schemas/framing.js";
+import type { RecordCodec, SchemaType } from "../../protocol/schemas/schema-format-interface.js";
+import type { SchemaId } from "../../protocol/schemas/schema-id-framing.js";
 
 export const CACHE_LIMITS = { schemas: 1_000, textBytes: 16 << 20, failures: 1_000 } as const;
 

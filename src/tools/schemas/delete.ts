@@ -3,10 +3,10 @@ import { UserError } from "../../client/cluster/errors.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { unknownSubject, unknownVersion } from "./subjects.js";
 
 const NOTHING = "nothing was deleted";

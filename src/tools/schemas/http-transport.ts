@@ -1,10 +1,10 @@
 /** HTTP access to any schema registry by URL. Messages never include the credentials. */
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import type { RegistryTransport } from "../../client/schemas/transport.js";
-import { errorCode, errorMessage } from "../../platform/base/cross-realm.js";
+import { errorCode, errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Http, HttpRequest } from "../../platform/host/http/client.js";
-import type { RegistryResponse } from "../../protocol/schemas/registry-call.js";
+import type { RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
 
 export const LOGIN_VARIABLE = "KONTIKI_REGISTRY_LOGIN";
 export const TOKEN_VARIABLE = "KONTIKI_REGISTRY_TOKEN";

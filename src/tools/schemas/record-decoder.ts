@@ -8,12 +8,12 @@
 import { NoRegistry, RegistryResponseError, unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Schema } from "../../client/schemas/responses.js";
-import { errorMessage, isPromise } from "../../platform/base/cross-realm.js";
+import { errorMessage, isPromise } from "../../platform/base/cross-realm-type-checks.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { RecordHeader } from "../../protocol/records/record.js";
-import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/format.js";
-import { type Framed, readFramed, type RecordPart, type SchemaId } from "../../protocol/schemas/framing.js";
-import { SCHEMA_CONTEXT } from "../../platform/base/wire-phrases.js";
+import type { RecordHeader } from "../../protocol/records/record-reader.js";
+import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/schema-format-interface.js";
+import { type Framed, readFramed, type RecordPart, type SchemaId } from "../../protocol/schemas/schema-id-framing.js";
+import { SCHEMA_CONTEXT } from "../../platform/base/stable-error-message-phrases.js";
 import { CodecCache, type Failure, type KnownSchema } from "./codec-cache.js";
 
 /** How long a failure is remembered. */
@@ -139,7 +139,7 @@ export class RecordDecoder {
       );
       if (schema === null) return this.#failure("unknown", `${registry.transport.name} has no schema ${id}`);
       const source = await registry.sourceOf(schema);
-      const format = (await import("../../protocol/schemas/formats.js")).formatOf(schema.type);
+      const format = (await import("../../protocol/schemas/schema-format-lookup.js")).formatOf(schema.type);
       const textBytes = source.imports.reduce((sum, { text }) => sum + text.length, source.text.length);
       const transforms = (schema.rules ?? []).filter(({ kind, mode }) => kind !== "CONDITION" && mode !== "WRITE");
       return { type: schema.type, transforms, codec: format.codec(format.parse(source, "lenient")), textBytes };

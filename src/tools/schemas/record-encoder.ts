@@ -4,11 +4,11 @@ import type { RecordToWrite } from "../../client/producer/write-record.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { SchemaRule } from "../../client/schemas/responses.js";
-import { decodeText } from "../../platform/base/text-file.js";
-import { quoted } from "../../platform/format/shell.js";
-import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
-import { formatOf } from "../../protocol/schemas/formats.js";
-import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/framing.js";
+import { decodeText } from "../../platform/base/detect-text-encoding.js";
+import { quoted } from "../../platform/format/shell-quoting.js";
+import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/schema-format-interface.js";
+import { formatOf } from "../../protocol/schemas/schema-format-lookup.js";
+import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/schema-id-framing.js";
 import {
   isJsonObject,
   type Json,
@@ -17,11 +17,11 @@ import {
   printJson,
 } from "../../protocol/schemas/lossless-json.js";
 import { JSON_SCHEMA } from "../../protocol/schemas/json/json-schema.js";
-import { validatorOf } from "../../protocol/schemas/json/validate.js";
+import { validatorOf } from "../../protocol/schemas/json/validate-value.js";
 import { commandOn } from "../common/suggested-commands.js";
-import { BadLine } from "../records/json-records.js";
-import type { RecordEncoder } from "../records/line-records.js";
-import { DistinctNotes, kindOfWarning } from "./decoded-text.js";
+import { BadLine } from "../records/parse-json-record.js";
+import type { RecordEncoder } from "../records/input-lines-to-records.js";
+import { DistinctNotes, kindOfWarning } from "./format-decoded-records.js";
 import { existingVersion, similarSubject } from "./subjects.js";
 
 const PARTS = ["key", "value"] as const;

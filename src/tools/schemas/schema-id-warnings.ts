@@ -1,5 +1,5 @@
 /** Warnings for a backup, restore or copy that would separate records from their schemas. */
-import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 
 export const SCHEMAS_LEFT_OUT = `${SCHEMAS_TOPIC} is not included: records that contain a schema id cannot be decoded without that topic; add --topic ${SCHEMAS_TOPIC} to include it`;
 

@@ -6,12 +6,12 @@ import type { RegisteredSchema, Schema } from "../../client/schemas/responses.js
 import { counted } from "../../platform/base/plurals.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { someNames } from "../../platform/format/lists.js";
-import { SchemaError } from "../../protocol/schemas/format.js";
+import { SchemaError } from "../../protocol/schemas/schema-format-interface.js";
 import { parseJson, printJson } from "../../protocol/schemas/lossless-json.js";
 import { TYPE_NAMES } from "../cluster-file/schemas/desired-schemas.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 
 const CALLS_AT_ONCE = 8;
 

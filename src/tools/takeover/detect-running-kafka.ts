@@ -7,12 +7,12 @@
  * - Changes to Kafka's files. KRaft writes twice a second, but a ZooKeeper-mode broker only when it receives data.
  */
 import { createHash } from "node:crypto";
-import { isWildcard, readListeners, type Address } from "../../node/addresses.js";
-import { dialOnce } from "../../platform/world/dial-once.js";
+import { isWildcard, readListeners, type Address } from "../../node/parse-addresses.js";
+import { dialOnce } from "../../platform/world/tcp-port-probe.js";
 import type { Disk } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { Findings, Rejection, TakeoverSetup } from "./types.js";
-import { WARNING } from "./warnings.js";
+import { WARNING } from "./warning-marker-phrases.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 

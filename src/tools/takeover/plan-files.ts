@@ -4,13 +4,13 @@
  * - takeover-plan: kept until the takeover is complete. Like the metadata log, it contains user credentials.
  * - takeover-ends.json: the end offsets of Kafka's logs, from which a rollback reports what was written since.
  */
-import type { Uuid } from "../../platform/base/ids.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { unlinkDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { Disk } from "../../platform/world/disk.js";
 import { readText } from "./state-file.js";
 import type { Agreement } from "./steps/agreed-plan.js";
-import { pack, unpack } from "./steps/connection.js";
-import { rejectTakeover } from "./steps/rejections.js";
+import { pack, unpack } from "./steps/coordinator-node-protocol.js";
+import { rejectTakeover } from "./steps/shared-takeover-errors.js";
 import type { NodeBuilt } from "./types.js";
 
 export const PLAN_FILE = "takeover-plan";

@@ -1,4 +1,4 @@
-/** Reads and writes `takeover.json`. See node/takeover-record.ts for its format. */
+/** Reads and writes `takeover.json`. See node/kafka-migration-marker-file.ts for its format. */
 import { HIGH_WATERMARKS } from "../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../broker/log/directory/meta-properties.js";
 import {
@@ -8,10 +8,10 @@ import {
   TAKEOVER_FILE,
   type TakenDirectory,
   type TakenOver,
-} from "../../node/takeover-record.js";
+} from "../../node/kafka-migration-marker-file.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { Disk } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import type { TakeoverSetup } from "./types.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;

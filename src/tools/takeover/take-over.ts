@@ -3,24 +3,24 @@
  * overview.
  *
  * - steps/scan-node.ts reads one node's data.
- * - steps/local-node.ts writes one node's files.
+ * - steps/write-local-directories.ts writes one node's files.
  * - steps/coordinator.ts is the coordinator's side of the protocol, and steps/participant.ts is each node's side.
  * - steps/bootstrap-quorum.ts is the commit point.
  * - steps/join-running-cluster.ts handles a node that finds the cluster already running.
  */
 import { assert } from "../../platform/base/assert.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { decidePlan } from "./plan/decide-plan.js";
 import { readRecord } from "./state-file.js";
 import { founderOf } from "./steps/agreed-plan.js";
 import { TakeoverCoordinator } from "./steps/coordinator.js";
 import { joinRunning } from "./steps/join-running-cluster.js";
-import { homeOf, LocalNode, occupiedDirectories } from "./steps/local-node.js";
+import { homeOf, LocalNode, occupiedDirectories } from "./steps/write-local-directories.js";
 import { followFounder } from "./steps/participant.js";
 import type { TakeoverOptions, TakeoverOutcome } from "./steps/options.js";
-import { noData, rejectTakeover } from "./steps/rejections.js";
-import { Lookout } from "./steps/running-cluster.js";
+import { noData, rejectTakeover } from "./steps/shared-takeover-errors.js";
+import { Lookout } from "./steps/detect-running-kontiki.js";
 import { lookAtSource, scanNode } from "./steps/scan-node.js";
 import { removePlan } from "./plan-files.js";
 import type { TakeoverReport, TakeoverSetup } from "./types.js";

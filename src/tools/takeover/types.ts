@@ -8,8 +8,8 @@
  *
  * The coordinator (`founder`) is the voter with the lowest id. "Kafka" also includes Kontiki in ZooKeeper mode.
  */
-import type { NodeId, Uuid } from "../../platform/base/ids.js";
-import type { KeptType } from "../../controller/metadata/image.js";
+import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { KeptType } from "../../controller/metadata/image-interfaces.js";
 
 /** A reason why the takeover cannot proceed. The message describes the problem and a workaround. */
 export interface Rejection {
@@ -42,7 +42,9 @@ export interface KafkaCluster extends Findings {
   readonly clusterId: string;
   /** The Kafka version, such as "3.6", if the metadata reveals it. */
   readonly version: string | null;
-  /** A broker ran Kafka 4.3 or later, even if the metadata version is older: see plan/missing-markers.ts. */
+  /**
+   * A broker ran Kafka 4.3 or later, even if the metadata version is older: see plan/missing-transaction-markers.ts.
+   */
   readonly maySkipMarkers?: boolean;
   /** Set only for Kontiki in ZooKeeper mode. */
   readonly featureLevel?: number;
@@ -245,7 +247,7 @@ export interface TakeoverPlan {
   /** The feature level of the first metadata image, if it differs from this version's. */
   readonly featureLevel?: number;
   readonly report?: TakeoverReport;
-  /** Names of losses (losses.ts) that the operator has accepted, or that the metadata explains. */
+  /** Names of losses (data-loss-acceptance.ts) that the operator has accepted, or that the metadata explains. */
   readonly settledLosses?: readonly string[];
 }
 

@@ -8,12 +8,12 @@ import { initProducerId } from "../../client/admin/producers.js";
 import { describeTransactions, writeAbortMarker } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { rejectionIn, Retriable, UserError } from "../../client/cluster/errors.js";
-import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { CHECK_ADVICE } from "../../client/cluster/connection-error-messages.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { findTransaction } from "./query-coordinators.js";
 import { hangingTransactions, openTransactions, partitionsOf } from "./open-in-partitions.js";
 

@@ -1,14 +1,14 @@
 /** `kontiki transactions list|describe`: transactional ids, their open transactions, and hanging ones. */
 import { counted } from "../../platform/base/plurals.js";
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { durationText } from "../../platform/format/durations.js";
 import { timeText } from "../../platform/format/times.js";
 import { isOpen, type TransactionDescription, type TransactionFilters } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { describeTransactions, findTransaction, listTransactions } from "./query-coordinators.js";
 import { hangingTransactions, type OpenTransaction, openTransactions, partitionsOf } from "./open-in-partitions.js";
 

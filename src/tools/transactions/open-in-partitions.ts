@@ -9,7 +9,7 @@ import { isOpen } from "../../client/admin/transactions.js";
 import type { ClusterConnections, LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { describeTransactions, listTransactions } from "./query-coordinators.js";
 

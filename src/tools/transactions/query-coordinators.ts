@@ -8,11 +8,15 @@ import {
   type TransactionFilters,
 } from "../../client/admin/transactions.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
-import { type CoordinatorList, listAtCoordinators, TRANSACTIONS } from "../../client/cluster/coordinator-lists.js";
+import {
+  type CoordinatorList,
+  listAtCoordinators,
+  TRANSACTIONS,
+} from "../../client/cluster/list-across-coordinators.js";
 import { isRejectedWith, Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
-import { silenceText } from "../../client/cluster/fault-text.js";
+import { silenceText } from "../../client/cluster/connection-error-messages.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf } from "../../client/cluster/error-responses.js";
 
 const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort";

@@ -1,12 +1,12 @@
 /** `kontiki voters add|remove`: changes the voters of the metadata quorum (KIP-853). */
 import { counted } from "../../platform/base/plurals.js";
-import { NO_UUID, uuid } from "../../platform/base/ids.js";
+import { NO_UUID, uuid } from "../../platform/base/branded-id-types.js";
 import { addRaftVoter, type Quorum, removeRaftVoter } from "../../client/admin/quorum.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { askQuorum } from "./await-quorum-leader.js";
 
 const CATCH_UP_MS = 20_000;

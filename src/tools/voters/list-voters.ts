@@ -1,10 +1,10 @@
 /** `kontiki voters list`: voters and learners, the state of each, and what to do about it. */
-import { table } from "../../platform/base/table.js";
+import { table } from "../../platform/base/terminal-table.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { waitForElection } from "./await-quorum-leader.js";
-import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
+import { activityText, describeMembers, summarize, tolerableFailures } from "./voter-and-learner-status.js";
 
 /** As for `kontiki status`, the exit code is 2 if the quorum has no leader or a voter is not in sync. */
 export async function listVoters(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {

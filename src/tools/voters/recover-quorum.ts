@@ -3,11 +3,11 @@
  * its node the only voter.
  */
 import { thousands } from "../../platform/base/plurals.js";
-import type { World } from "../../platform/world/world.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 
 export interface RecoverOptions extends Where {
   readonly dryRun: boolean;

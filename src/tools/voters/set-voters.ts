@@ -4,17 +4,17 @@
  * after a leadership transfer. Each run starts from the quorum's current state, so it can be repeated at any point.
  */
 import { counted } from "../../platform/base/plurals.js";
-import { uuid } from "../../platform/base/ids.js";
+import { uuid } from "../../platform/base/branded-id-types.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { addRaftVoter, removeRaftVoter } from "../../client/admin/quorum.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
-import type { CommandResult } from "../common/result.js";
+import type { CommandResult } from "../common/command-result.js";
 import { askQuorum, type QuorumStatus } from "./await-quorum-leader.js";
-import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
+import { describeMembers, entries, type QuorumMember, summarize } from "./voter-and-learner-status.js";
 
 interface SetVotersOptions {
   /** How long to wait for nodes to start, and for voters to catch up before others are removed. */

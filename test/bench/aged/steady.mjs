@@ -7,9 +7,9 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { sleep } from "../lib/processes.mjs";
 import { built, checked, Client, range, sum, until } from "./client.mjs";
 
-const { buildBatch } = built("protocol/records/builder.js");
+const { buildBatch } = built("protocol/records/batch-builder.js");
 const { isIntact, readBatchHeader, splitBatches } = built("protocol/records/batch.js");
-const { RecordCursor, recordsSection } = built("protocol/records/record.js");
+const { RecordCursor, recordsSection } = built("protocol/records/record-reader.js");
 
 const TOPIC = "steady";
 export const STEADY_PARTITIONS = 3;

@@ -3,15 +3,15 @@ import { createRequire } from "node:module";
 import "../arguments.mjs";
 
 const require = createRequire(import.meta.url);
-const { select } = require("../../../dist/broker/server/events/select.js");
-const brokers = require("../../../dist/controller/coordination/decide/brokers.js");
+const { select } = require("../../../dist/broker/server/events/filter-by-query.js");
+const brokers = require("../../../dist/controller/coordination/decide/broker-lifecycle-records.js");
 const { START } = require("../../../dist/controller/coordination/decide/partition-change.js");
 const { decideCreateTopics } = require("../../../dist/controller/coordination/decide/topics.js");
-const { noteMetadata } = require("../../../dist/controller/coordination/events/metadata-events.js");
-const { ChangeLog } = require("../../../dist/controller/metadata/changes.js");
-const { ClusterImage } = require("../../../dist/controller/metadata/cluster-image.js");
+const { noteMetadata } = require("../../../dist/controller/coordination/events/events-from-metadata-changes.js");
+const { ChangeLog } = require("../../../dist/controller/metadata/image-diff.js");
+const { ClusterImage } = require("../../../dist/controller/metadata/image-implementation.js");
 const { replay } = require("../../../dist/controller/metadata/replay.js");
-const { EventRing } = require("../../../dist/platform/world/event-ring.js");
+const { EventRing } = require("../../../dist/platform/world/recent-events-buffer.js");
 
 const PARTITIONS = 100_000;
 const BLOCK = 1_500;

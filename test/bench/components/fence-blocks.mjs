@@ -9,10 +9,10 @@ import { join } from "node:path";
 import "../arguments.mjs";
 
 const require = createRequire(import.meta.url);
-const { makeWorld } = require("../../../dist/platform/host/world.js");
+const { makeWorld } = require("../../../dist/platform/host/create-real-world.js");
 const { openLog } = require("../../../dist/platform/host/logging/logger.js");
-const { RpcHub } = require("../../../dist/platform/host/rpc/hub.js");
-const { startQuorum } = require("../../../dist/controller/raft/driver.js");
+const { RpcHub } = require("../../../dist/platform/host/rpc/stream-router.js");
+const { startQuorum } = require("../../../dist/controller/raft/quorum-implementation.js");
 const { MetadataMachine } = require("../../../dist/controller/quorum/metadata-state-machine.js");
 const { walkPartitions } = require("../../../dist/controller/coordination/lifecycle/batched-partition-updates.js");
 const {
@@ -20,7 +20,7 @@ const {
   fenceBlock,
   unfenceBlock,
   REGISTER_START,
-} = require("../../../dist/controller/coordination/decide/brokers.js");
+} = require("../../../dist/controller/coordination/decide/broker-lifecycle-records.js");
 const { decideCreateTopics } = require("../../../dist/controller/coordination/decide/topics.js");
 
 const PARTITIONS = 100_000;

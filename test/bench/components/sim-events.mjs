@@ -99,7 +99,7 @@ async function cluster(count) {
   const { startBroker } = require(`${dist}/node/broker-role.js`);
   const { nodeConfig } = require(`${dist}/node/config.js`);
   const { readSettings } = require(`${dist}/node/settings.js`);
-  await require(`${dist}/protocol/records/codecs.js`).initCodecs();
+  await require(`${dist}/protocol/records/compression-codecs.js`).initCodecs();
   const sim = new Simulation({ seed: 1 });
   const names = Array.from({ length: count }, (_, i) => `n${i + 1}`);
   await sim.drive(() =>

@@ -17,7 +17,7 @@ const require = createRequire(import.meta.url);
 const dist = path.join(import.meta.dirname, "../../../dist");
 const { runPlan } = require(`${dist}/testing/simulator/run-plan.js`);
 const { drawPlan } = require(`${dist}/testing/simulator/plan/random-plan.js`);
-const { PARTS } = require(`${dist}/testing/simulator/default-run-parts.js`);
+const { PARTS } = require(`${dist}/testing/simulator/default-workload-and-invariants.js`);
 
 const REST_MS = 7_200_000;
 const WARM_REST_MS = 1_800_000;

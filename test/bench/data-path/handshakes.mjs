@@ -82,9 +82,9 @@ function bystander() {
 async function main() {
   const [, , kind = "ec"] = process.argv;
   const require = createRequire(import.meta.url);
-  const { makeWorld } = require("../../../dist/platform/host/world.js");
+  const { makeWorld } = require("../../../dist/platform/host/create-real-world.js");
   const { openLog } = require("../../../dist/platform/host/logging/logger.js");
-  const { RpcHub } = require("../../../dist/platform/host/rpc/hub.js");
+  const { RpcHub } = require("../../../dist/platform/host/rpc/stream-router.js");
   const folder = mkdtempSync(join(tmpdir(), "kontiki-handshakes-"));
   const [keyFile, file] = [join(folder, "key"), join(folder, "certificate")];
   const made = [

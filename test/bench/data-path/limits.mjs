@@ -21,7 +21,7 @@ import { short, table } from "../report/table.mjs";
 
 const ours = createRequire(join(DIST, "main.js"));
 const { crc32c } = ours("./platform/base/crc32c.js");
-const { sendNow } = ours("./platform/host/network/kernel-send.js");
+const { sendNow } = ours("./platform/host/network/zero-copy-sendfile.js");
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;

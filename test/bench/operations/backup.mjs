@@ -15,12 +15,12 @@ import { DIST, Nodes, sleep } from "../lib/processes.mjs";
 import { RawClient } from "../lib/raw-client.mjs";
 
 const require = (path) => createRequire(import.meta.url)(join(DIST, path));
-const { withCluster } = require("cli/run-command.js");
-const { fetchCommitted } = require("tools/copy/requests.js");
+const { withCluster } = require("cli/run-cluster-command.js");
+const { fetchCommitted } = require("tools/copy/fetch-and-append-requests.js");
 const { AbortedRecords } = require("protocol/records/aborted-records.js");
 const { readBatchHeader, splitBatches } = require("protocol/records/batch.js");
-const { buildBatch } = require("protocol/records/builder.js");
-const { eachRecord } = require("protocol/records/record.js");
+const { buildBatch } = require("protocol/records/batch-builder.js");
+const { eachRecord } = require("protocol/records/record-reader.js");
 
 const { values: options } = parseArgs({
   options: {

@@ -18,7 +18,7 @@ import { makeBatch, RawClient } from "../lib/raw-client.mjs";
 const require = createRequire(import.meta.url);
 const message = (file) => Object.values(require(join(DIST, file))).slice(0, 2);
 const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
-const { table } = require(join(DIST, "platform/base/table.js"));
+const { table } = require(join(DIST, "platform/base/terminal-table.js"));
 const [COMMIT, FIND, CREATE] = [
   "protocol/wire/messages/08-offset-commit.js",
   "protocol/wire/messages/10-find-coordinator.js",

@@ -14,10 +14,10 @@ const { wrapped } = require("../../../dist/platform/base/word-wrap.js");
 const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
 const { listed } = require("../../../dist/platform/format/lists.js");
 const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
-const { FAULT_ARMS } = require("../../../dist/testing/lab/compare/results.js");
+const { FAULT_ARMS } = require("../../../dist/testing/lab/compare/benchmark-result-types.js");
 const { median } = require("../../../dist/testing/lab/compare/summary/statistics.js");
-const { ARM_NAMES, digits } = require("../../../dist/testing/lab/compare/summary/format.js");
-const { gapsMs } = require("../../../dist/testing/lab/compare/summary/worst-outcome.js");
+const { ARM_NAMES, digits } = require("../../../dist/testing/lab/compare/summary/format-values-and-labels.js");
+const { gapsMs } = require("../../../dist/testing/lab/compare/summary/worst-fault-outcome.js");
 
 const [image, ...files] = process.argv.slice(2);
 if (!image?.endsWith(".svg") || files.length === 0) throw new Error("usage: compared-first.mjs IMAGE.svg RESULTS...");

@@ -13,10 +13,10 @@ const { wrapped } = require("../../../dist/platform/base/word-wrap.js");
 const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
 const { listed } = require("../../../dist/platform/format/lists.js");
 const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
-const { DECIDING_ROUNDS, summarize } = require("../../../dist/testing/lab/compare/summary.js");
+const { DECIDING_ROUNDS, summarize } = require("../../../dist/testing/lab/compare/summarize-measurements.js");
 const { outcomeNotes } = require("../../../dist/testing/lab/compare/terminal-report.js");
 const { conclusionsOf } = require("../../../dist/testing/lab/compare/summary/conclusions.js");
-const { faultArms } = require("../../../dist/testing/lab/compare/summary/worst-outcome.js");
+const { faultArms } = require("../../../dist/testing/lab/compare/summary/worst-fault-outcome.js");
 const {
   ARM_NAMES,
   caseText,
@@ -24,7 +24,7 @@ const {
   rangeText,
   valueText,
   versusText,
-} = require("../../../dist/testing/lab/compare/summary/format.js");
+} = require("../../../dist/testing/lab/compare/summary/format-values-and-labels.js");
 
 const [file] = process.argv.slice(2);
 const results = readResults(readFileSync(file, "utf8"));

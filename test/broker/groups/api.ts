@@ -22,9 +22,9 @@ import { describeShareGroupOffsets } from "../../../src/broker/server/api/90-des
 import { alterShareGroupOffsets } from "../../../src/broker/server/api/91-alter-share-group-offsets.js";
 import { deleteShareGroupOffsets } from "../../../src/broker/server/api/92-delete-share-group-offsets.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
-import type { Handler } from "../../../src/broker/server/handler.js";
+import type { Handler } from "../../../src/broker/server/api-handler-wrapper.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../../src/protocol/wire/messages/09-offset-fetch.js";
 import {
@@ -74,7 +74,7 @@ import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
 } from "../../../src/protocol/wire/messages/92-delete-share-group-offsets.js";
-import type { Message } from "../../../src/protocol/wire/schema.js";
+import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { expectKnownErrors } from "../server/error-table.js";
 import { requestContext } from "../server/request-context.js";
 

@@ -1,6 +1,6 @@
 /** What a client that may not do everything is told, as Apache Kafka tells it. */
 import { expect, test } from "vitest";
-import { NO_UUID, uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Authorizer } from "../../../src/broker/server/authorizer.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { Consumer, stable } from "./consumer.js";

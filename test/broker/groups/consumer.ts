@@ -1,6 +1,6 @@
 /** A client's side of the classic protocol: it holds what it was told and sends what its library would. */
 import { expect } from "vitest";
-import { NO_UUID } from "../../../src/platform/base/ids.js";
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { context, named, subscription, type GroupSim } from "./sim.js";
 

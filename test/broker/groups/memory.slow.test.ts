@@ -1,6 +1,6 @@
 /** Groups under the memory budget. */
 import { describe, expect, test } from "vitest";
-import { stateLimitBytes } from "../../../src/platform/world/memory-shares.js";
+import { stateLimitBytes } from "../../../src/platform/world/memory-budget-split.js";
 import { Consumer, fetchOffset, stable } from "./consumer.js";
 import { commit, deleteGroups, finished, join, KINDS, range, shareOf, started } from "./crowd.js";
 import { Producer, TransactionsOf } from "./producer.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Names } from "../../../src/broker/groups/offset-records.js";
+import { Names } from "../../../src/broker/groups/offset-record-parser.js";
 
 test("the name cache decodes many names correctly from a reused buffer, and a repeated name only once", () => {
   const made: string[] = [];

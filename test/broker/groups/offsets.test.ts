@@ -1,6 +1,6 @@
 /** Offsets and the group APIs, in each version's shape. */
 import { describe, expect, test } from "vitest";
-import { NO_UUID, uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { FindCoordinatorResponse } from "../../../src/protocol/wire/messages/10-find-coordinator.js";
 import { OffsetFetchResponse } from "../../../src/protocol/wire/messages/09-offset-fetch.js";

@@ -9,7 +9,7 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { Consumer, fetchOffset, type Joined, type Synced } from "./consumer.js";
 import { context, GroupSim, named } from "./sim.js";

@@ -1,17 +1,17 @@
 /** Records of the offsets topic, byte for byte as Kafka writes them. */
 import { describe, expect, test } from "vitest";
-import { uuid } from "../../../src/platform/base/ids.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { NO_ASSIGNMENT } from "../../../src/broker/groups/consumer/group.js";
 import { assignmentOf } from "../../../src/broker/groups/consumer/reconcile.js";
-import { MODERN_KINDS } from "../../../src/broker/groups/modern/group-types.js";
+import { MODERN_KINDS } from "../../../src/broker/groups/server-assigned/group-type-registry.js";
 import { groupRecord, offsetRecord } from "../../../src/broker/groups/group-records.js";
-import { GroupCoordinatorShard } from "../../../src/broker/groups/group-shard.js";
+import { GroupCoordinatorShard } from "../../../src/broker/groups/offsets-partition-coordinator.js";
 import { BEFORE_TRANSACTIONS } from "../../../src/broker/groups/offset-table.js";
-import { coordinatorPartition, javaHash } from "../../../src/protocol/wire/hashes.js";
-import { onLoaded } from "../../../src/broker/groups/classic/membership.js";
-import { subscribedTopics } from "../../../src/broker/groups/classic/protocols.js";
+import { coordinatorPartition, javaHash } from "../../../src/protocol/wire/partitioning-hashes.js";
+import { onLoaded } from "../../../src/broker/groups/classic/heartbeat-leave-and-timeout.js";
+import { subscribedTopics } from "../../../src/broker/groups/classic/protocol-selection.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { checkConsumerGroup } from "./consumer/check.js";
 import { goldenFile, goldenLines } from "../../golden.js";
 import { GroupSim } from "./sim.js";

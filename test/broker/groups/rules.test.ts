@@ -1,7 +1,7 @@
 /** One rule of the classic protocol a row, decided without any driver. */
 import { inspect } from "node:util";
 import { describe, expect, test } from "vitest";
-import { checkCommit, checkOffsetDelete } from "../../../src/broker/groups/classic/commit.js";
+import { checkCommit, checkOffsetDelete } from "../../../src/broker/groups/classic/committed-offset-rules.js";
 import {
   checkGroup,
   newGroup,
@@ -11,9 +11,9 @@ import {
   type SyncResponse,
   type Turn,
 } from "../../../src/broker/groups/classic/group.js";
-import { electProtocol } from "../../../src/broker/groups/classic/protocols.js";
+import { electProtocol } from "../../../src/broker/groups/classic/protocol-selection.js";
 import { join, PENDING_MEMBERS_MAX, type JoinRequest } from "../../../src/broker/groups/classic/join.js";
-import { heartbeat, leave, onWake } from "../../../src/broker/groups/classic/membership.js";
+import { heartbeat, leave, onWake } from "../../../src/broker/groups/classic/heartbeat-leave-and-timeout.js";
 import { replay } from "../../../src/broker/groups/classic/stored-group.js";
 import { onWritten, sync } from "../../../src/broker/groups/classic/sync.js";
 import { subscription } from "./sim.js";

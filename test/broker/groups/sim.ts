@@ -1,12 +1,12 @@
 /** One partition of the offsets topic and whoever coordinates it, behind the group APIs. */
-import { epoch, nodeId, uuid, type Epoch, type Uuid } from "../../../src/platform/base/ids.js";
-import type { Coordination } from "../../../src/controller/coordination/coordination.js";
+import { epoch, nodeId, uuid, type Epoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
+import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { GroupCoordinator } from "../../../src/broker/groups/coordinator.js";
-import type { ImageChanges, MetadataImage, TopicImage } from "../../../src/controller/metadata/image.js";
+import type { ImageChanges, MetadataImage, TopicImage } from "../../../src/controller/metadata/image-interfaces.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import type { LeaderLog } from "../../../src/broker/replication/leader/coordinator-leader-log.js";
-import type { CoordinatorReplicas } from "../../../src/broker/shards/runtime.js";
+import type { CoordinatorReplicas } from "../../../src/broker/shards/coordinator-runtime.js";
 import { GroupApi, type Asking } from "./api.js";
 import { MemoryPersister } from "./share/memory-persister.js";
 import { Partition, SimTime } from "./world.js";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { Consumer, fetchOffset, stable } from "./consumer.js";
 import { Producer, TransactionsOf } from "./producer.js";
 import { context, GroupSim, named, TOPIC_IDS } from "./sim.js";

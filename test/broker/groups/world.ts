@@ -1,18 +1,18 @@
 /** Time that moves when the test says so, in Worlds from a seed, and a partition whose high watermark and leaders the test decides. */
-import { epoch, offset, type Offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset, type Offset } from "../../../src/platform/base/branded-id-types.js";
 import { OFFSETS_TOPIC } from "../../../src/broker/groups/offsets-topic.js";
 import { Producers } from "../../../src/broker/log/producers/producer-state.js";
 import { LogError } from "../../../src/broker/log/partition-log.js";
-import { readMarker } from "../../../src/broker/log/producers/transactions.js";
+import { readMarker } from "../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader, stampBase } from "../../../src/protocol/records/batch.js";
-import { buildMarker } from "../../../src/protocol/records/control.js";
+import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/leader/coordinator-leader-log.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
-import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 
 /** More than a chain of yields takes, and less than anything that a coordinator waits for. */
 const MOMENT_MS = 1;

@@ -1,6 +1,6 @@
 /** The mark that allows gaps covers the batches that a follower has copied from a compacted log, however its process ends. */
 import { expect, test } from "vitest";
-import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import { emptyBatch, NOW, openLog } from "./world.js";

@@ -1,6 +1,6 @@
 /** What a disk has changed in the middle of a log: nothing is cut for it before the same is seen elsewhere, and all else is served. */
 import { describe, expect, test } from "vitest";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { MemoryDisk } from "./memory-disk.js";

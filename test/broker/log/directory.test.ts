@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { UnusableLogDirectory } from "../../../src/broker/log/directory/directory-owner.js";
 import { hostMaking } from "../../platform/host/making.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";

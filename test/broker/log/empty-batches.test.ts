@@ -1,6 +1,6 @@
 /** Batches without records, as compaction leaves them, for readers that cannot go on from one. */
 import { describe, expect, test } from "vitest";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import { MemoryDisk } from "./memory-disk.js";

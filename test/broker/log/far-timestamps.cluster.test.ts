@@ -1,7 +1,7 @@
 /** Compaction encodes a tombstone's timestamp anew, relative to its deadline. */
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";
 
 test.each([2 ** 52 - 1, 2 ** 52, -(2 ** 52), -(2 ** 53) + 1])("a timestamp delta of %d is read back", (timestamp) => {

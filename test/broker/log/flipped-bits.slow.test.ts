@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, expect, test } from "vitest";
-import { offset } from "../../../src/platform/base/ids.js";
+import { offset } from "../../../src/platform/base/branded-id-types.js";
 import { decodeCheckpoint, encodeCheckpoint } from "../../../src/broker/log/directory/checkpoint-file.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { baseOffsetAt, leaderEpochAt } from "../../../src/protocol/records/batch.js";

@@ -1,10 +1,10 @@
 /** Small logs with all kinds of batches, and what must hold of them once a bit is flipped in one of their files. */
 import assert from "node:assert/strict";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader, splitBatches, stampBase, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { buildMarker } from "../../../src/protocol/records/control.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { Incarnation, NOW, openLog, synced, turns } from "./world.js";
 

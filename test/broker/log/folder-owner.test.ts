@@ -1,6 +1,6 @@
 /** Whose a node's folders are, as far as their names and meta.properties tell. */
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   CLEANED,
   HIGH_WATERMARKS,

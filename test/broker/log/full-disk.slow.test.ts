@@ -1,13 +1,13 @@
 /** The life of a log directory, with a disk that is full from any one of its calls on. FULL_DISK=all tries each call. */
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { jobs } from "../../../src/node/in-process-jobs.js";
-import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
+import { jobs } from "../../../src/node/simulation-worker-jobs.js";
+import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { retryWhileExhausted } from "../../../src/platform/world/full-disk.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { contentsOf, History } from "./compact/history.js";

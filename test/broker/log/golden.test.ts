@@ -1,6 +1,6 @@
 /** What Kafka wrote, our log reads, and writes again byte for byte. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { epoch, offset, uuid } from "../../../src/platform/base/ids.js";
+import { epoch, offset, uuid } from "../../../src/platform/base/branded-id-types.js";
 import {
   HIGH_WATERMARKS,
   LOG_STARTS,
@@ -14,10 +14,10 @@ import { decodePartitionMetadata, encodePartitionMetadata } from "../../../src/b
 import { OffsetIndex } from "../../../src/broker/log/read/offset-index.js";
 import { decodeSnapshot, encodeSnapshot } from "../../../src/broker/log/producers/producer-snapshot.js";
 import { TimeIndex } from "../../../src/broker/log/read/time-index.js";
-import { decodeAborted, encodeAborted } from "../../../src/broker/log/producers/transactions.js";
+import { decodeAborted, encodeAborted } from "../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { goldenFile, goldenList } from "../../golden.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { Incarnation, NOW, SETTINGS, readAll } from "./world.js";

@@ -1,8 +1,8 @@
 /** A disk that renames files and no folders, as overlayfs does with those of a lower layer. */
 import { afterEach, describe, expect, test } from "vitest";
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
-import { override } from "../../../src/platform/base/override.js";
-import { diskFault } from "../../../src/platform/host/disk/fault.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
+import { override } from "../../../src/platform/base/method-override-proxy.js";
+import { diskFault } from "../../../src/platform/host/disk/file-error-mapping.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { futureName, strayFuture } from "../../../src/broker/log/move/move-names.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -13,7 +13,7 @@ import {
   writeFirstVote,
 } from "../../../src/controller/raft/store/raft-store.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import * as twoDisks from "./move/two-disks.js";
 import { append, openLog, SETTINGS, TOPIC_ID } from "./world.js";

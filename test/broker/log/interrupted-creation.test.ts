@@ -1,10 +1,10 @@
 /** A process has ended between writing a log's topic id and syncing it. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { encodePartitionMetadata } from "../../../src/broker/log/files/file-names.js";
 import { writeSmallFile } from "../../../src/broker/log/files/small-files.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { effectiveTopicSettings } from "../../../src/controller/metadata/topic-settings.js";
 import { topicRules } from "../../../src/broker/replication/replica.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";

@@ -1,18 +1,18 @@
 /** The journal of a log directory, on a simulated disk that forgets and tears what was not synced. */
 import { afterEach, describe, expect, test } from "vitest";
-import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
-import { override } from "../../../src/platform/base/override.js";
+import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
+import { override } from "../../../src/platform/base/method-override-proxy.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../../src/broker/log/journal/journal-format.js";
-import { SPREAD } from "../../../src/broker/log/journal/checkpoint.js";
+import { SPREAD } from "../../../src/broker/log/journal/paced-segment-syncs.js";
 import { grownMaxBytes } from "../../../src/broker/log/journal/sizing.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { sizeAt, stampBase } from "../../../src/protocol/records/batch.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
 import { DiskFault, type DiskFile } from "../../../src/platform/world/disk.js";
-import { never } from "../../../src/platform/world/lifetime.js";
+import { never } from "../../../src/platform/world/halt-guard.js";
 import type { Logger } from "../../../src/platform/world/logger.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { batch, drawsFrom, NOW, openLog, readAll, recordsOf, SETTINGS, type BatchWish } from "./world.js";
@@ -744,7 +744,7 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
       const { world, directory, logs, journal } = await open(expected.length, options);
       const paths = machine.disk.durablePaths();
       expect(paths.filter((path) => path.startsWith(JOURNAL))).toEqual([]);
-      // After a power loss, an intact batch behind a torn one cannot be told from damage: it is quarantined, and reported (recover/bad-batch.ts).
+      // After a power loss, an intact batch behind a torn one cannot be told from damage: it is quarantined, and reported (recover/torn-tail-or-corruption.ts).
       const copies = paths.filter((path) => path.includes(".damaged"));
       const torn = machine.disk.bootId === bootId ? [] : copies.filter((path) => !quarantined.has(path));
       [bootId, quarantined] = [machine.disk.bootId, new Set(copies)];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readLater } from "../../../src/broker/log/read/log-reads.js";
+import { readLater } from "../../../src/broker/log/read/pooled-buffer-reads.js";
 import type { ReadPlan } from "../../../src/broker/log/types.js";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";

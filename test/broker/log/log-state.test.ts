@@ -3,7 +3,7 @@ import { JournalFile } from "../../../src/broker/log/journal/journal-file.js";
 import type { LogState } from "../../../src/broker/log/log-state.js";
 import { Segment } from "../../../src/broker/log/segment.js";
 import { InvariantError } from "../../../src/platform/base/assert.js";
-import { offset } from "../../../src/platform/base/ids.js";
+import { offset } from "../../../src/platform/base/branded-id-types.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { append, batch, Incarnation, NOW, openLog, synced } from "./world.js";

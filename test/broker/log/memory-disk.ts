@@ -12,7 +12,7 @@ import {
   type DiskFile,
   type DiskLock,
 } from "../../../src/platform/world/disk.js";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import type { Draw } from "../../draws.js";
 
 const PAGE_BYTES = 64; // small, so that batches of tests span pages

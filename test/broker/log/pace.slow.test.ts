@@ -1,10 +1,15 @@
 /** Pacing of background I/O, in virtual time. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
-import { FIRST_PACE, nextPace, PAUSE_MAX_MS, STEP_MAX_BYTES } from "../../../src/broker/log/pace/background-io-pace.js";
+import {
+  FIRST_PACE,
+  nextPace,
+  PAUSE_MAX_MS,
+  STEP_MAX_BYTES,
+} from "../../../src/broker/log/pace/background-io-pacing-rules.js";
 import { IDLE_MS, PacedJob, Pacer } from "../../../src/broker/log/pace/background-io-pacer.js";
 import { PINNED_MAX } from "../../../src/broker/log/pace/disk-space-reclaimer.js";
-import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import { append, batch, NOW, openLog } from "./world.js";
 

@@ -2,11 +2,11 @@
 import { describe, expect, test } from "vitest";
 import { nodeCaches } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog, ReadPlan } from "../../../src/broker/log/partition-log.js";
-import { readIntact } from "../../../src/broker/replication/leader/corruption.js";
+import { readIntact } from "../../../src/broker/replication/leader/corrupt-batch-read-handling.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
-import { override } from "../../../src/platform/base/override.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
+import { override } from "../../../src/platform/base/method-override-proxy.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { append, headersOf, Incarnation, NOW, openLog, readAll, recordsOf, synced, turns } from "./world.js";
 

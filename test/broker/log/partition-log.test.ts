@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { MemoryDisk } from "./memory-disk.js";

@@ -10,8 +10,8 @@ import {
 import { Producers } from "../../../src/broker/log/producers/producer-state.js";
 import { VerificationGuards } from "../../../src/broker/log/producers/verification-guards.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 
 const HEADER = readBatchHeader(buildBatch([{ key: null, value: null, timestamp: 5 }]));
 const idOf = (i: number) => BigInt(i) + (i % 3 === 0 ? 2n ** 62n : 0n);

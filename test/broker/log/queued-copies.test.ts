@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { QueuedCopies } from "../../../src/broker/log/append/queued-copies.js";
+import { QueuedCopies } from "../../../src/broker/log/append/queued-batch-buffer-pool.js";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 
 const makePool = () => new BufferPool({ keepMaxBytes: 65_536, largestBytes: 8192 });

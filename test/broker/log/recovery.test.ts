@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";

@@ -1,11 +1,16 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { nodeId, offset } from "../../../src/platform/base/ids.js";
-import { override } from "../../../src/platform/base/override.js";
+import { nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
+import { override } from "../../../src/platform/base/method-override-proxy.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
-import { levelOf, nearBytesOf, reserveBytesOf, type SpaceLevel } from "../../../src/broker/log/directory/disk-space.js";
+import {
+  levelOf,
+  nearBytesOf,
+  reserveBytesOf,
+  type SpaceLevel,
+} from "../../../src/broker/log/directory/free-space-levels.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { append, headersOf, NOW, openLog, readAll } from "./world.js";
 

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
-import { Coalesced } from "../../../src/platform/base/coalesced.js";
+import { Coalesced } from "../../../src/platform/base/coalesce-calls.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
 import { retiredDirectoryName, isStray, parsePartitionDirName } from "../../../src/broker/log/files/file-names.js";
 import { OffsetIndex } from "../../../src/broker/log/read/offset-index.js";
@@ -17,8 +17,8 @@ import { deletions, expiredSegments } from "../../../src/broker/log/delete/reten
 import { SyncScheduler, type SyncTarget } from "../../../src/broker/log/append/sync-scheduler.js";
 import { TimeIndex } from "../../../src/broker/log/read/time-index.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { EventRing } from "../../../src/platform/world/event-ring.js";
-import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
+import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 import { batch, turns } from "./world.js";
 import { orderFactsWith } from "./order-facts.js";
 

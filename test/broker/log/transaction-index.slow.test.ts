@@ -1,8 +1,8 @@
 /** What a log keeps of ended transactions in files: no reader may take for committed what was aborted, whatever a restart, a truncation or a loss of power did. */
 import { expect, test } from "vitest";
-import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
-import { decodeAborted } from "../../../src/broker/log/producers/transactions.js";
+import { decodeAborted } from "../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { append, batch, drawsFrom, Incarnation, NOW, openLog, readAll, synced, turns } from "./world.js";
 

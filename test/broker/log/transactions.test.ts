@@ -13,9 +13,12 @@ import {
   restoreBatches,
 } from "../../../src/broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../src/broker/log/producers/producer-state.js";
-import { abortedIn, type AbortedTransaction } from "../../../src/broker/log/producers/transactions.js";
+import {
+  abortedIn,
+  type AbortedTransaction,
+} from "../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 import { batch, drawsFrom } from "./world.js";
 import { orderFactsWith } from "./order-facts.js";
 

@@ -2,20 +2,20 @@
  * What log tests share: a World around a MemoryDisk, settings, and batches. The World is no simulated one since the test says when a timer fires, and what
  * comes between two turns of a sync.
  */
-import { epoch, nodeId, offset, uuid, type Offset } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, offset, uuid, type Offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
-import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
-import { EventRing } from "../../../src/platform/world/event-ring.js";
-import { TurnPass } from "../../../src/platform/world/event-loop-pass.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { assembleBatch, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
+import { TurnPass } from "../../../src/platform/world/end-of-tick-batching.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import type { Logger } from "../../../src/platform/world/logger.js";
-import { COMPACT_JOB, compactJob } from "../../../src/broker/log/compact/compact-job.js";
-import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { COMPACT_JOB, compactJob } from "../../../src/broker/log/compact/compactor-worker-job.js";
+import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/world.js";
+import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/side-effects-interface.js";
 import { DiskView, MemoryDisk } from "./memory-disk.js";
 
 export { drawsFrom } from "../../draws.js";

@@ -2,43 +2,47 @@
  * Brokers that replicate in simulated time, each on a machine of its own, under a controller that the test plays by hand: it writes metadata records, and
  * decides ISR changes by compare-and-set as the real one does.
  */
-import { jobs } from "../../../src/node/in-process-jobs.js";
-import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/ids.js";
-import type { Coordination, IsrChange, IsrOutcome } from "../../../src/controller/coordination/coordination.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
+import { jobs } from "../../../src/node/simulation-worker-jobs.js";
+import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
+import type {
+  Coordination,
+  IsrChange,
+  IsrOutcome,
+} from "../../../src/controller/coordination/broker-facing-interface.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
 import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import { ChangeLog } from "../../../src/controller/metadata/changes.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
-import type { ImageChanges, MetadataImage } from "../../../src/controller/metadata/image.js";
+import { ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import type { ImageChanges, MetadataImage } from "../../../src/controller/metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";
+import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
 import { handleFetch } from "../../../src/broker/server/api/01-fetch.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import type { FetchResult } from "../../../src/broker/server/fetch/response.js";
 import { provesReplica } from "../../../src/broker/server/peers/node-authentication.js";
-import { decodeReport, type TailReport } from "../../../src/protocol/wire/internal/tail-replication.js";
+import { decodeReport, type TailReport } from "../../../src/protocol/wire/internal/tail-replication-frames.js";
 import { FetchSessions } from "../../../src/broker/server/fetch/sessions.js";
 import type { ConnectionContext } from "../../../src/broker/server/request-context.js";
-import type { FetchServices } from "../../../src/broker/server/services.js";
+import type { FetchServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { openLogDirectories } from "../../../src/broker/replication/log-directories.js";
 import { ReplicaManager } from "../../../src/broker/replication/replica-manager.js";
 import { decodeRequestHeader, encodeResponseFrame, FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../src/protocol/wire/messages/18-api-versions.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import type { ProduceOutcome } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
-import { RegisteredSchemas } from "../../../src/broker/schemas/registered-schemas.js";
-import type { SchemaRegistry } from "../../../src/broker/schemas/registry.js";
+import { RegisteredSchemas } from "../../../src/broker/schemas/produced-batch-schema-check.js";
+import type { SchemaRegistry } from "../../../src/broker/schemas/registry-interfaces.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import type { Disk } from "../../../src/platform/world/disk.js";
 import { requestContext } from "../server/request-context.js";
 

@@ -2,8 +2,8 @@
 import { afterEach, expect, test } from "vitest";
 import { UNDER_REPLICATED_PACE_MS } from "../../../src/broker/replication/follower/catch-up-pace.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
-import { nodeId, type Uuid } from "../../../src/platform/base/ids.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { nodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { HandCluster } from "./brokers.js";
 
 const VALUE = "x".repeat(100_000);

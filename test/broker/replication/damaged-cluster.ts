@@ -1,10 +1,10 @@
 /** A cluster in simulated time with one partition, t-0, whose replicas a test loses or damages. */
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
-import type { StartAt } from "../../../src/tools/common/input-values.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import type { StartAt } from "../../../src/tools/common/parse-option-values.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
 import { LiveCluster } from "../../node/live-cluster.js";

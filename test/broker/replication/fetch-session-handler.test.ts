@@ -1,12 +1,12 @@
 import { beforeEach, expect, test } from "vitest";
-import { nodeId, NO_UUID } from "../../../src/platform/base/ids.js";
-import type { Coordination } from "../../../src/controller/coordination/coordination.js";
+import { nodeId, NO_UUID } from "../../../src/platform/base/branded-id-types.js";
+import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { FetchSessionHandler } from "../../../src/broker/replication/follower/fetch-session-handler.js";
 import { FollowedPartition } from "../../../src/broker/replication/follower/followed-partition.js";
 import type { FollowerThrottle } from "../../../src/broker/replication/throttle.js";
-import { ReplicaSignal } from "../../../src/broker/replication/replica-signal.js";
+import { ReplicaSignal } from "../../../src/broker/replication/replica-change-notifier.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 const WAIT_MS = 500;
 let nowMs: number;

@@ -1,6 +1,6 @@
 /** What a reader's fetch waits for (`minBytes`, KIP-74's limits). The waits are longer than the tests may take: only a reason ends them. */
 import { afterEach, expect, test } from "vitest";
-import { epoch, type Uuid } from "../../../src/platform/base/ids.js";
+import { epoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { FetchOutcome } from "../../../src/broker/replication/request-types.js";
 import { emptyBatch } from "../log/world.js";
 import { HandCluster } from "./brokers.js";

@@ -1,9 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/ids.js";
-import type { Coordination, IsrChange, IsrOutcome } from "../../../src/controller/coordination/coordination.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { epoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/branded-id-types.js";
+import type {
+  Coordination,
+  IsrChange,
+  IsrOutcome,
+} from "../../../src/controller/coordination/broker-facing-interface.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { IsrProposals } from "../../../src/broker/replication/leader/isr-proposals.js";
 import {
   makeLeaderView,
@@ -11,10 +15,10 @@ import {
   settleIsr,
   wantedIsr,
   type LeaderView,
-} from "../../../src/broker/replication/leader/leader-view.js";
+} from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import { noTraffic } from "../../../src/broker/replication/traffic-counters.js";
-import type { World } from "../../../src/platform/world/world.js";
+import { noTraffic } from "../../../src/broker/replication/topic-client-traffic-counters.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const LAG_MS = 1_000;

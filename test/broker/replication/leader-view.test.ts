@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/ids.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/branded-id-types.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import {
   advanceHighWatermark,
   makeLeaderView,
@@ -12,7 +12,7 @@ import {
   settleIsr,
   wantedIsr,
   type LeaderView,
-} from "../../../src/broker/replication/leader/leader-view.js";
+} from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const LAG = 30_000;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { epoch, nodeId, uuid } from "../../../src/platform/base/ids.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { epoch, nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { missingLogs } from "../../../src/broker/replication/replica-assignments.js";
+import { missingLogs } from "../../../src/broker/replication/apply-metadata-to-replicas.js";
 
 const US = nodeId(1);
 const OTHER = nodeId(2);

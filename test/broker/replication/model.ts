@@ -2,9 +2,9 @@
  * One partition on three brokers with a controller, in memory, driven by draws: appends, syncs, fetches whose answers come late or never, ISR changes whose
  * answers are lost, crashes that lose what was not synced, frozen leaders, fences. Every decision of a broker is the production code's.
  */
-import { epoch as toEpoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/ids.js";
+import { epoch as toEpoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { onReply } from "../../../src/broker/replication/follower/fetch-response-rules.js";
 import {
   advanceHighWatermark,
@@ -16,7 +16,7 @@ import {
   settleIsr,
   wantedIsr,
   type LeaderView,
-} from "../../../src/broker/replication/leader/leader-view.js";
+} from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 
 export type Plant =
   | "ack-before-replication"

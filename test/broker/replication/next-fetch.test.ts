@@ -4,7 +4,7 @@ import {
   nextFetch,
   type FetchPosition,
   type FollowedState,
-} from "../../../src/broker/replication/follower/next-fetch.js";
+} from "../../../src/broker/replication/follower/partition-fetch-readiness.js";
 
 const at: FetchPosition = { offset: 50, epoch: 3, lastEpoch: 2, logStart: 10 };
 const state = (change: Partial<FollowedState>): FollowedState => ({

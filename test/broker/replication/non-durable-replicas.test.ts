@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectories } from "../../../src/broker/replication/log-directories.js";
 import { NonDurableReplicas } from "../../../src/broker/replication/non-durable-replicas.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";

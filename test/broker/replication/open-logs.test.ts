@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { uuid } from "../../../src/platform/base/ids.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { DirectoryTaken, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { openWithRetries } from "../../../src/broker/replication/open-logs.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 
 const world = { clock: { sleep: async () => undefined }, logger: { error: () => undefined } } as unknown as World; // all that is used of it

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PartitionTaskQueues } from "../../../src/broker/replication/partition-task-queues.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 test("of 5,000 logs that are opened together, 49 begin in each turn of the event loop", async () => {
   const perTurn = [0];

@@ -1,11 +1,11 @@
 /** Consumers that read from a follower in their rack (KIP-392). Broker n is in rack rn, and broker 1 leads. */
 import { afterEach, expect, test } from "vitest";
-import type { Uuid } from "../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { asBuffer, splitBatches } from "../../../src/protocol/records/batch.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { HandCluster } from "./brokers.js";
 import { end, PRODUCER, send } from "./transactional-clients.js";
 

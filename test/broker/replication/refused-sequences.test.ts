@@ -1,6 +1,6 @@
 /** Idempotent producers that a partition does not know: they go on where they were, but never before a batch that was refused a moment ago. */
 import { afterEach, expect, test } from "vitest";
-import { NO_UUID, nodeId, type NodeId, uuid, type Uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, nodeId, type NodeId, uuid, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import {
   IN_FLIGHT_MS,
   REMEMBERED_MAX,
@@ -9,9 +9,9 @@ import {
 } from "../../../src/broker/replication/leader/rejected-sequences.js";
 import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/request-types.js";
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { requestContext } from "../server/request-context.js";
-import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 import { Producers } from "../../../src/broker/log/producers/producer-state.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { HandCluster } from "./brokers.js";

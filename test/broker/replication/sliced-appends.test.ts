@@ -1,6 +1,6 @@
 /** Requests with very many batches let other requests run in between. */
 import { expect, onTestFinished, test } from "vitest";
-import { type BatchOptions, buildBatch } from "../../../src/protocol/records/builder.js";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { HandCluster } from "./brokers.js";
 
 const OPTIONS = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;

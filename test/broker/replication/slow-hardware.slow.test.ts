@@ -2,8 +2,8 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { BACKLOG_MAX_BYTES } from "../../../src/broker/replication/follower/write-backlog.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
-import { nodeId, type Uuid } from "../../../src/platform/base/ids.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { nodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { HandCluster } from "./brokers.js";
 
 const MB = 1_000_000;

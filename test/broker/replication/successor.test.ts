@@ -6,7 +6,7 @@ import {
   settleIsr,
   updateJoining,
   type LeaderView,
-} from "../../../src/broker/replication/leader/leader-view.js";
+} from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 import {
   DRAIN,
   isHandingOver,
@@ -14,10 +14,10 @@ import {
   updateDrain,
   wantedHandover,
 } from "../../../src/broker/replication/leader/leadership-handover.js";
-import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-reports.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { withCondition, type ReplicaCondition } from "../../../src/controller/metadata/replica-disk-condition.js";
-import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 
 interface Situation {
   readonly isr?: readonly number[];

@@ -1,7 +1,7 @@
 /** The leader's side of tail replication, against a follower and a connection that the test controls. */
 import { afterEach, expect, test } from "vitest";
-import { DELIVERY_MIN_BYTES, InFlight } from "../../../src/broker/replication/tail-window.js";
-import { decodeDelivery } from "../../../src/protocol/wire/internal/tail-replication.js";
+import { DELIVERY_MIN_BYTES, InFlight } from "../../../src/broker/replication/push-flow-control-window.js";
+import { decodeDelivery } from "../../../src/protocol/wire/internal/tail-replication-frames.js";
 import { HandCluster } from "./brokers.js";
 
 const LENGTH_BYTES = 4;

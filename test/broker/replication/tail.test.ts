@@ -1,9 +1,9 @@
 /** The short round of replication between brokers in simulated time, and when they fall back to Fetch. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { nodeId, offset, type Uuid } from "../../../src/platform/base/ids.js";
+import { nodeId, offset, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../src/controller/metadata/records.js";
-import type { TailReport } from "../../../src/protocol/wire/internal/tail-replication.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import type { TailReport } from "../../../src/protocol/wire/internal/tail-replication-frames.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { HandCluster } from "./brokers.js";
 
 let cluster: HandCluster;

@@ -1,10 +1,14 @@
 /** What a throttle lets through, on a clock of the test's own; and whom it never slows down. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { isCatchingUp, makeLeaderView, propose } from "../../../src/broker/replication/leader/leader-view.js";
+import {
+  isCatchingUp,
+  makeLeaderView,
+  propose,
+} from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 import { RateWindow, Throttle } from "../../../src/broker/replication/throttle.js";
 
 const MIB = 1024 * 1024;

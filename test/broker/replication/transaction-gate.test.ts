@@ -1,8 +1,8 @@
 /** A transaction begins in a partition once its coordinator has said that it may: who is asked, when, and what the client is told. */
 import { afterEach, expect, test } from "vitest";
-import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/ids.js";
+import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import type { ProduceOptions } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { HandCluster } from "./brokers.js";

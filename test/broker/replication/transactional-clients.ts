@@ -1,10 +1,10 @@
 /** Producers with transactions, read-committed readers and a coordinator's markers, for tests with a HandCluster. */
-import type { Uuid } from "../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import type { Appended } from "../../../src/broker/replication/leader/append.js";
 import type {
   FetchedPartition,

@@ -1,6 +1,6 @@
 /** Transactions in a partition that several brokers hold: what read-committed readers see, through markers, failovers and restarts. */
 import { afterEach, expect, test } from "vitest";
-import type { Uuid } from "../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
 import { HandCluster } from "./brokers.js";
 import { end, PRODUCER, readCommitted, send } from "./transactional-clients.js";

@@ -1,8 +1,8 @@
 /** Questions and users for a row of the table of rights: what is asked, who may, and who lacks one right each. */
 import { ACCESS, type Need, type Right } from "./access-table.js";
-import type { Uuid } from "../../../src/platform/base/ids.js";
-import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
-import type { AnyField, Fields } from "../../../src/protocol/wire/field.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
+import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
+import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
 
 /** Names of what is there, and of what is not. A request that would take something away is given the latter. */
 export const THERE = { topic: "orders-1", group: "billing-1", "transactional-id": "ledger-1" } as const;

@@ -1,6 +1,6 @@
 /** Rules for whoever shows a certificate: its subject is the principal's name, with all its commas, blanks and signs. */
 import { expect, test } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { freePorts } from "../../../src/platform/host/network/free-ports.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { WireClient } from "./wire-client.js";

@@ -1,8 +1,8 @@
 /** Rules of access as administrators make, find and remove them, and what they do to clients that are connected. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import type { Json } from "../../protocol/wire/vectors.js";
 import { portOf } from "./client.js";
 import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl/sasl-cluster.js";

@@ -3,17 +3,17 @@
  * one right each, and by those that have what the table says is enough. An API that is new is tried by its row alone.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { until } from "../../wait.mjs";
 import { ACCESS, type Need } from "./access-table.js";
-import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
+import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {
   OPERATION_CODES,
   RESOURCE_CODES,
   type Operation,
   type ResourceType,
-} from "../../../src/protocol/security/acl/operation.js";
+} from "../../../src/protocol/security/acl/operation-and-resource-codes.js";
 import type { Json } from "../../protocol/wire/vectors.js";
 import { casesOf, SHARE_GROUP, THERE, usersOf, type User } from "./access-cases.js";
 import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl/sasl-cluster.js";

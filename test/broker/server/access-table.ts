@@ -2,8 +2,8 @@
  * The rights that each API needs, as in Apache Kafka 4.3. An API without a row does not compile, and every row is tested over the wire with and without its rights
  * (access-table.cluster.test.ts). The handlers in src/broker/server/api check these rights with `context.may`, in this order.
  */
-import type { ApiName } from "../../../src/protocol/wire/apis.js";
-import type { Operation, ResourceType } from "../../../src/protocol/security/acl/operation.js";
+import type { ApiName } from "../../../src/protocol/wire/supported-apis.js";
+import type { Operation, ResourceType } from "../../../src/protocol/security/acl/operation-and-resource-codes.js";
 
 export type Right = `${Operation} ${ResourceType}`;
 

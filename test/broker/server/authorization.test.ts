@@ -1,19 +1,19 @@
 /** What each API asks the authorizer, and what it tells a client that may not: operations, codes and places of refusals are those of Apache Kafka 4.3. */
 import { describe, expect, test } from "vitest";
-import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import { epoch, nodeId, NO_UUID, uuid } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
 import { FetchSessions } from "../../../src/broker/server/fetch/sessions.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
-import { joined } from "../../../src/protocol/wire/schema.js";
+import { joined } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import type { FetchItem, ProduceItem } from "../../../src/broker/replication/request-types.js";
 import { requestContext } from "./request-context.js";
 

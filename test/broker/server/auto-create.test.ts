@@ -2,9 +2,9 @@
 import { expect, test } from "vitest";
 import { AutoTopicCreation } from "../../../src/broker/server/auto-create.js";
 import type { BrokerSettings } from "../../../src/broker/server/broker-settings-view.js";
-import type { AdminResult } from "../../../src/controller/coordination/admin.js";
-import type { Coordination } from "../../../src/controller/coordination/coordination.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { AdminResult } from "../../../src/controller/coordination/admin-command-types.js";
+import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 test("an auto-creation failure is logged once despite retries, and a replication factor error once for all topics", async () => {
   const lines: unknown[] = [];

@@ -1,7 +1,7 @@
 /** What one connection may take, and that it takes it from nobody else. */
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { FrameSplitter, ProtocolError } from "../../../src/protocol/wire/frame.js";
 import { listTopics } from "../../../src/tools/cluster/topics.js";
 import { portOf, withClient } from "./client.js";

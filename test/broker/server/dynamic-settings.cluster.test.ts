@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { brokerSetting } from "../../../src/controller/metadata/broker-settings.js";
 import type { BrokerSetting } from "../../../src/controller/metadata/setting-layers.js";
-import { readValue } from "../../../src/controller/metadata/setting-value.js";
+import { readValue } from "../../../src/controller/metadata/parse-setting-value.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {
   DescribeConfigsRequest,

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { errorResponse } from "../../../src/broker/server/error-responses.js";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { decodeResponse, encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
-import type { Message } from "../../../src/protocol/wire/schema.js";
+import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
 
 interface Line {
   readonly api: number;

@@ -1,6 +1,6 @@
 /** `GroupApi` and `WireClient` hold every answer that they get against the errors that its API may carry. */
-import { ourErrors } from "../../../src/protocol/wire/api-errors.js";
-import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
+import { ourErrors } from "../../../src/protocol/wire/allowed-errors-per-api.js";
+import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 
 /** These have tests of their own. */

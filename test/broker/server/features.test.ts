@@ -1,6 +1,6 @@
 /** Which features clients are told of: by them they pick the protocols that they use. */
 import { expect, test } from "vitest";
-import { finalizedFeatures, supportedFeatures } from "../../../src/broker/server/broker-state.js";
+import { finalizedFeatures, supportedFeatures } from "../../../src/broker/server/api-versions-extra-fields.js";
 
 const levels = (featureLevel: number) =>
   Object.fromEntries(finalizedFeatures(featureLevel).map((one) => [one.name, one.maxVersionLevel]));

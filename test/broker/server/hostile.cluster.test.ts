@@ -3,8 +3,8 @@
  * end, the same number of answers come, with the same error codes and positions. What we do otherwise on purpose stands in DEVIATIONS.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { decodeResponse, encodeRequestFrame } from "../../../src/protocol/wire/frame.js";
 import { OffsetCommitRequest } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import {

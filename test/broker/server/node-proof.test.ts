@@ -1,10 +1,10 @@
 /** Who may pass for a node of the cluster on its first request. */
 import { expect, test } from "vitest";
-import { type NodeId, nodeId } from "../../../src/platform/base/ids.js";
+import { type NodeId, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { nodeThatShows } from "../../../src/broker/server/peers/node-authentication.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
-import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";
+import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "../../../src/broker/replication/follower/replica-handshake.js";
 
 const SELF = nodeId(1);

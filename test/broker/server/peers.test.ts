@@ -1,6 +1,6 @@
 /** Links between brokers, where the two have not heard the same of a registration yet. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { listTransactions } from "../../../src/broker/server/api/66-list-transactions.js";
 import {
   findTransactions,
@@ -8,7 +8,7 @@ import {
   PeerTransactionVerifier,
 } from "../../../src/broker/server/peers/transaction-verifier.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
-import { PeerMarkers } from "../../../src/broker/server/peers/marker-links.js";
+import { PeerMarkers } from "../../../src/broker/server/peers/transaction-marker-sender.js";
 import { PeerLinks, type PeerParts, type Question } from "../../../src/broker/server/peers/peer-links.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
@@ -19,9 +19,9 @@ import {
 } from "../../../src/protocol/wire/messages/24-add-partitions-to-txn.js";
 import { tokenAsVersion } from "../../../src/broker/replication/follower/replica-handshake.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import type { Connection, ConnectionEnd } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import { SimTime } from "../groups/world.js";
 
 const SELF = nodeId(1);

@@ -1,9 +1,9 @@
 /** Many produce requests of one connection in flight at once, light and dear to check, small and large: accepted in the order sent, and stored as sent. */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { jobs } from "../../../src/node/thread-jobs.js";
-import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
@@ -12,11 +12,11 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
-import { VALIDATE_JOB } from "../../../src/protocol/records/validate-job.js";
+import { VALIDATE_JOB } from "../../../src/protocol/records/validation-worker-job.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { createTopics, portOf, withClient } from "./client.js";
 
 const CODECS = ["none", "none", "gzip", "snappy", "lz4"] as const;

@@ -1,7 +1,7 @@
 /** Blocks of producer ids, and what clients are told while the controller gives none. */
 import { expect, test } from "vitest";
 import { ProducerIds } from "../../../src/broker/server/producer-ids.js";
-import type { Coordination } from "../../../src/controller/coordination/coordination.js";
+import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";
 
 type Block = Awaited<ReturnType<Coordination["allocateProducerIds"]>>;
 

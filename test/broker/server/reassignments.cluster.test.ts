@@ -1,7 +1,7 @@
 /** What the requests of reassignments answer to odd input: a partition named twice, names that come again, more than one command takes. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {

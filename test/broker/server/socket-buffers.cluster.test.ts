@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
-import { socketCalls } from "../../../src/platform/host/network/socket-calls.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
+import { socketCalls } from "../../../src/platform/host/network/socket-syscalls.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { withClient } from "./client.js";
 

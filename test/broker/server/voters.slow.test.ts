@@ -1,6 +1,6 @@
 /** Voters are removed and added by Kafka's own requests, in a cluster of whole nodes. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Uuid } from "../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {
   DescribeQuorumRequest,
@@ -12,7 +12,7 @@ import {
   RemoveRaftVoterResponse,
 } from "../../../src/protocol/wire/messages/81-remove-raft-voter.js";
 import { addVoter, removeVoter } from "../../../src/tools/voters/change-voters.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 
 let cluster: LiveCluster;

@@ -1,7 +1,7 @@
 /** Requests of any API in any version, over a socket of its own, as whoever it says that it is. */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls, type SecureContextOptions } from "node:tls";
-import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
+import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { expectKnownErrors } from "./error-table.js";
 import { anyMessage, type Json } from "../../protocol/wire/vectors.js";

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Deadlines } from "../../../src/broker/shards/deadlines.js";
-import { CoordinatorRuntime, type CoordinatorReplicas } from "../../../src/broker/shards/runtime.js";
-import { epoch, nodeId } from "../../../src/platform/base/ids.js";
+import { Deadlines } from "../../../src/broker/shards/deadline-timer-heap.js";
+import { CoordinatorRuntime, type CoordinatorReplicas } from "../../../src/broker/shards/coordinator-runtime.js";
+import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { SLICE_STEPS } from "../../../src/platform/world/time-slices.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { GroupSim } from "../groups/sim.js";
 import { Partition, SimTime } from "../groups/world.js";
 import { turnCounter } from "./turn-counter.js";

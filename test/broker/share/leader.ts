@@ -1,27 +1,27 @@
 /** Share partitions and their handlers on brokers of a HandCluster, with a coordinator in memory that a test can hold up or fail. */
-import type { Uuid } from "../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { shareFetch } from "../../../src/broker/server/api/78-share-fetch.js";
 import { shareAcknowledge } from "../../../src/broker/server/api/79-share-acknowledge.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
-import type { Handler } from "../../../src/broker/server/handler.js";
+import type { Handler } from "../../../src/broker/server/api-handler-wrapper.js";
 import { ClientQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
-import { describeHeld } from "../../../src/broker/server/share/describe-held.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
+import { describeHeld } from "../../../src/broker/server/share/describe-in-flight-records.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { SHARE_GROUPS_LEVEL } from "../../../src/controller/metadata/records.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {
   DescribeHeldRequest,
   DescribeHeldResponse,
-} from "../../../src/protocol/wire/internal/describe-held-share-records.js";
+} from "../../../src/protocol/wire/internal/describe-inflight-share-records.js";
 import { ShareFetchRequest, ShareFetchResponse } from "../../../src/protocol/wire/messages/78-share-fetch.js";
 import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../src/protocol/wire/messages/79-share-acknowledge.js";
-import { joined, type Input, type Message } from "../../../src/protocol/wire/schema.js";
+import { joined, type Input, type Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { baseOffsetAt, splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import type { DeadLetters, DeadRecords } from "../../../src/broker/share/dead-letters/dead-letters.js";
 import { ACKNOWLEDGE_TYPES, type AcknowledgeType } from "../../../src/broker/share/in-flight/acknowledge.js";
 import type {
@@ -33,7 +33,7 @@ import type {
 } from "../../../src/broker/share/persister.js";
 import type { SharePartitionKey } from "../../../src/broker/share/persister.js";
 import { SharePartitions } from "../../../src/broker/share/share-partitions.js";
-import { mergeBatches } from "../../../src/broker/share/state/state-batches.js";
+import { mergeBatches } from "../../../src/broker/share/state/merge-state-batches.js";
 import { requestContext } from "../server/request-context.js";
 import { HandCluster } from "../replication/brokers.js";
 

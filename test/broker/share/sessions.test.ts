@@ -1,6 +1,6 @@
 /** Share sessions, and what ShareFetch and ShareAcknowledge refuse. */
 import { afterEach, expect, test } from "vitest";
-import { uuid } from "../../../src/platform/base/ids.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";
 import { toRuns } from "../../../src/broker/server/share/acknowledgements.js";
 import { SESSION_PARTITIONS_MAX } from "../../../src/broker/share/sessions.js";

@@ -1,7 +1,7 @@
 /** Whole transactions of a client that people use, over real sockets. */
 import { Kafka, logLevel, type Consumer, type KafkaMessage } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 
 let cluster: Cluster;
 let kafka: Kafka;

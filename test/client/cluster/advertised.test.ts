@@ -1,11 +1,11 @@
 /** A broker answers at --bootstrap, but none at its advertised address: every command names `kontiki check`, which shows whether a broker is down or its address is wrong. */
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { isRunning, type Look } from "../../../src/tools/cluster/running-brokers.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { isRunning, type Look } from "../../../src/tools/cluster/unreachable-broker-liveness.js";
 import { listBrokers } from "../../../src/tools/cluster/brokers.js";
 import { check } from "../../../src/tools/cluster/check-connectivity.js";
 import { status } from "../../../src/tools/cluster/status.js";
-import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
+import { describeGroup, listGroups } from "../../../src/tools/groups/list-and-describe.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { abortById } from "../../../src/tools/transactions/abort.js";
 import { listTransactions } from "../../../src/tools/transactions/query-coordinators.js";

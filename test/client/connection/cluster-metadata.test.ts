@@ -1,6 +1,6 @@
 /** Who leads what, from the responses of brokers that may be behind. */
 import { expect, test } from "vitest";
-import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ClusterMetadata } from "../../../src/client/connection/cluster-metadata.js";
 import { MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 

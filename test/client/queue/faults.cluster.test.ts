@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import type { QueueOptions } from "../../../src/queue.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { client, cluster, leaderOf, producerOf } from "../../testing/kit/stage.js";

@@ -1,12 +1,12 @@
 /** What a broker's response to answers means for their locks. */
 import { expect, test } from "vitest";
-import { NO_UUID } from "../../../src/platform/base/ids.js";
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorCode, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { ShareAcknowledgeResponse } from "../../../src/protocol/wire/messages/79-share-acknowledge.js";
 import { acknowledgementsOf } from "../../../src/client/queue/acknowledgements.js";
-import type { Context } from "../../../src/client/queue/context.js";
+import type { Context } from "../../../src/client/queue/worker-loop-context.js";
 import { HeldLocks } from "../../../src/client/queue/held-locks.js";
-import type { RecordView } from "../../../src/protocol/records/record.js";
+import type { RecordView } from "../../../src/protocol/records/record-reader.js";
 
 const LOCK_MS = 30_000;
 const PLACE = { topic: "t", topicId: NO_UUID, partition: 0 };

@@ -2,9 +2,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQueue, type QueueOptions } from "../../../src/queue.js";
-import { deliveriesOf } from "../../../src/client/queue/deliveries.js";
+import { deliveriesOf } from "../../../src/client/queue/extract-acquired-records.js";
 import { demandOf, Pace } from "../../../src/client/queue/prefetch-demand.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 
 const SIZE = 4;
 const batch = fc.record({

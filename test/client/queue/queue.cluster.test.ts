@@ -2,11 +2,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { HeldLocks } from "../../../src/client/queue/held-locks.js";
-import { type Cluster, startCluster } from "../../../src/node/cluster.js";
+import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
 import { resetGroup } from "../../../src/tools/groups/reset.js";
 import type { Job } from "../../../src/queue.js";
 import { CODECS } from "../../../src/protocol/records/batch.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { withClient } from "../../broker/server/client.js";
 import { aborted, jobs, numbers, put, QUICK, SHORT_LOCK } from "./stage.js";
 

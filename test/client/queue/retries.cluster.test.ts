@@ -1,6 +1,6 @@
 /** Failed jobs wait before they come again, and a worker that stops leaves its partitions to others. */
 import { expect, test } from "vitest";
-import { describeGroup } from "../../../src/tools/groups/show.js";
+import { describeGroup } from "../../../src/tools/groups/list-and-describe.js";
 import { type Job, openQueue, type TakeOptions } from "../../../src/queue.js";
 import { loopSettings, retryDelayMs } from "../../../src/client/queue/options.js";
 import type { TestCluster } from "../../../src/testing.js";

@@ -1,6 +1,6 @@
 /** A token comes from the user's function, which may hang. */
 import { expect, onTestFinished, test } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { queueOf } from "./stage.js";
 
 test("a token that never comes does not hang the loop", { timeout: 20_000 }, async () => {

@@ -4,9 +4,16 @@ import { electionsIn, withLook } from "../../../src/console/drawings/role-histor
 import { raftLogs } from "../../../src/console/drawings/raft-logs.js";
 import { raftNodes } from "../../../src/console/drawings/raft-nodes.js";
 import { captionsOf } from "../../../src/console/drawings/playback-steps.js";
-import { timeLine } from "../../../src/console/drawings/time-line.js";
+import { timeLine } from "../../../src/console/drawings/node-role-timeline.js";
 import { zookeeperNodes } from "../../../src/console/drawings/zookeeper.js";
-import type { Absence, Lane, QuorumView, RaftMoment, RaftState, Span } from "../../../src/protocol/reports/quorum.js";
+import type {
+  Absence,
+  Lane,
+  QuorumView,
+  RaftMoment,
+  RaftState,
+  Span,
+} from "../../../src/protocol/reports/quorum-view-types.js";
 import { flawsOf, withClass, wordsOf } from "./shapes.js";
 
 const FOLLOWER: RaftState = {

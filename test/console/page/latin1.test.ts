@@ -3,8 +3,8 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { recordFields } from "../../../src/console/page/changes/record-form-fields.js";
-import { anyTextOf, textOf } from "../../../src/console/page/records/bytes.js";
-import type { ShownBytes } from "../../../src/protocol/reports/records.js";
+import { anyTextOf, textOf } from "../../../src/console/page/records/byte-format-detection.js";
+import type { ShownBytes } from "../../../src/protocol/reports/record-view-types.js";
 import { textOrBase64 } from "../../../src/tools/records/consume.js";
 
 const shown = (bytes: Uint8Array): ShownBytes => ({

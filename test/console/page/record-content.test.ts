@@ -1,9 +1,9 @@
 /** How the page reads the bytes of a record. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/bytes.js";
-import { blocksOf, layOutJson } from "../../../src/console/page/records/json-layout.js";
-import { likelyNumberOf, numbersOf } from "../../../src/console/page/records/numbers.js";
+import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/byte-format-detection.js";
+import { blocksOf, layOutJson } from "../../../src/console/page/records/json-pretty-print.js";
+import { likelyNumberOf, numbersOf } from "../../../src/console/page/records/decode-binary-numbers.js";
 
 const laidOut = (text: string) =>
   layOutJson(text)

@@ -1,7 +1,7 @@
 /** A schema's readable print, and the difference between two. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/difference.js";
+import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/line-diff.js";
 import { prettyLines } from "../../../src/console/page/schemas/pretty-print.js";
 
 const SIGNS = { same: " ", removed: "-", added: "+" };

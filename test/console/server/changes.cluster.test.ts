@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import type { Applied, Preview } from "../../../src/protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../src/protocol/reports/console-change-forms.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { readPlan } from "../../../src/tools/groups/reset-plan.js";
 import { withClient } from "../../broker/server/client.js";

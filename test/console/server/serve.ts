@@ -1,12 +1,12 @@
 /** A console for any cluster, on a free port of loopback. Its routes run in the test's own thread, from the sources; the page is that of the last build. */
 import * as path from "node:path";
-import type { ApiSettings, ClusterAccess, LogLine } from "../../../src/node/console/api-call.js";
+import type { ApiSettings, ClusterAccess, LogLine } from "../../../src/node/console/worker-message-types.js";
 import { type ConsoleOptions, serveConsole } from "../../../src/node/console/serve.js";
-import { addresses } from "../../../src/tools/common/input-values.js";
+import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import { ConsoleApi } from "../../../src/console/server/api.js";
-import type { Routes } from "../../../src/console/server/route.js";
+import type { Routes } from "../../../src/console/server/route-types.js";
 import { ROUTES } from "../../../src/console/server/route-table.js";
-import { makeClientWorld } from "../../../src/platform/host/client-world.js";
+import { makeClientWorld } from "../../../src/platform/host/client-library-runtime.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 
 export interface TestConsoleOptions extends Partial<Pick<ConsoleOptions, "tls" | "names" | "urls" | "pageDirectory">> {

@@ -1,8 +1,8 @@
 /** What a client's command meets on its way to the controller is no affair of the client's, as long as nobody has decided. */
 import { expect, test } from "vitest";
-import type { Rejection } from "../../../src/controller/coordination/admin.js";
-import { AdminCaller } from "../../../src/controller/coordination/calls/admin-caller.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type { Rejection } from "../../../src/controller/coordination/admin-command-types.js";
+import { AdminCaller } from "../../../src/controller/coordination/calls/admin-command-forwarder.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 

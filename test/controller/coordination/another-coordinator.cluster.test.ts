@@ -5,7 +5,7 @@ import { startBroker, type BrokerRole } from "../../../src/node/broker-role.js";
 import { brokerConfig, type BrokerConfig } from "../../../src/node/config.js";
 import { readSettings } from "../../../src/node/settings.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { DescribeQuorumRequest } from "../../../src/protocol/wire/messages/55-describe-quorum.js";

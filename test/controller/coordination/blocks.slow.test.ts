@@ -3,7 +3,7 @@
  * the blocks in between never let anything be decided that counts on the broker.
  */
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   decideRegister,
   fenceBlock,
@@ -11,10 +11,10 @@ import {
   stopBlock,
   unfenceBlock,
   type RegisterAt,
-} from "../../../src/controller/coordination/decide/brokers.js";
+} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
-import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
+import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { Model } from "./model.js";
 
 const BROKERS = 4;

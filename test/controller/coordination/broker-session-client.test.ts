@@ -1,12 +1,15 @@
 /** A broker's session where ZooKeeper numbers the registrations: a response that was on its way when the registration ended counts for nothing. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { CallStream } from "../../../src/controller/coordination/calls/call-stream.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { CallStream } from "../../../src/controller/coordination/calls/request-multiplexer.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
-import type { Membership, SessionPort } from "../../../src/controller/coordination/membership.js";
+import type { Membership, SessionPort } from "../../../src/controller/coordination/broker-membership-interface.js";
 import { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
-import type { BrokerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type {
+  BrokerRequest,
+  ControllerResponse,
+} from "../../../src/controller/coordination/broker-controller-messages.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { TestNet } from "../quorum/world.js";
 import { Model } from "./model.js";
 

@@ -1,17 +1,20 @@
 /** Sessions of brokers that the controller has called, as with ZooKeeper: a lost response must not register a broker twice. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ActiveController } from "../../../src/controller/coordination/active-controller.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
-import type { Registering } from "../../../src/controller/coordination/decide/brokers.js";
+import type { Registering } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import type { Outcome } from "../../../src/controller/coordination/decision-log.js";
-import type { BrokerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import type { Outcome } from "../../../src/controller/coordination/metadata-storage-interface.js";
+import type {
+  BrokerRequest,
+  ControllerResponse,
+} from "../../../src/controller/coordination/broker-controller-messages.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
-import { Publisher } from "../../../src/controller/metadata/publisher.js";
+import { Publisher } from "../../../src/controller/metadata/stream-to-brokers.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { TestNet } from "../quorum/world.js";

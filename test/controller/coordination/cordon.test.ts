@@ -1,6 +1,6 @@
 /** A broker that is cordoned gets nothing new by itself (KIP-1066), whoever said it: its own file, or a dynamic setting, which counts before that. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
 import { decideCreatePartitions, decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";

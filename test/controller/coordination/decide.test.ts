@@ -1,12 +1,12 @@
 /** Decisions as a state, a command, and the exact records that come of it. */
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   decideRegister,
   fenceBlock,
   REGISTER_START,
   unfenceBlock,
-} from "../../../src/controller/coordination/decide/brokers.js";
+} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import {
   decideElections,
@@ -21,7 +21,7 @@ import {
   decideCreateTopics,
   decideDeleteTopics,
 } from "../../../src/controller/coordination/decide/topics.js";
-import type { NewTopic } from "../../../src/controller/coordination/admin.js";
+import type { NewTopic } from "../../../src/controller/coordination/admin-command-types.js";
 import { FEATURE_LEVEL, MISSING_LOGS_LEVEL } from "../../../src/controller/metadata/records.js";
 import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";

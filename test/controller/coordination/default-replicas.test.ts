@@ -1,8 +1,8 @@
 /** How many replicas a topic gets that names no number, while brokers come and go (kontiki.brokers.expected). */
 import { assert, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideGiveUp } from "../../../src/controller/coordination/decide/accept-data-loss.js";
 import { ids, Model } from "./model.js";
 

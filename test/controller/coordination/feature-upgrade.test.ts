@@ -1,17 +1,17 @@
 /** When a cluster that an older build founded goes to the newest feature level, and what holds it back. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import type { DecisionLog, Outcome } from "../../../src/controller/coordination/decision-log.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import type { DecisionLog, Outcome } from "../../../src/controller/coordination/metadata-storage-interface.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { decideAlterSecurity } from "../../../src/controller/coordination/decide/security.js";
-import type { AdminCommand } from "../../../src/controller/coordination/admin.js";
-import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import type { AdminCommand } from "../../../src/controller/coordination/admin-command-types.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import {
   decideFeatureUpgrade,
   lookAtUpgrade,
   olderNodes,
 } from "../../../src/controller/coordination/decide/feature-upgrade.js";
-import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { needFeatureLevel } from "../../../src/controller/coordination/on-demand-feature-upgrade.js";
 import { FeatureUpgrade } from "../../../src/controller/coordination/lifecycle/feature-upgrade.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";

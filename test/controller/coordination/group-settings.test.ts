@@ -5,7 +5,7 @@ import { decideCreateTopics } from "../../../src/controller/coordination/decide/
 import { brokerSetting } from "../../../src/controller/metadata/broker-settings.js";
 import { shareGroupSettings, streamsGroupSettings } from "../../../src/controller/metadata/effective-group-settings.js";
 import { GROUP_SETTINGS, groupSettingValues } from "../../../src/controller/metadata/group-settings.js";
-import type { ConfigType } from "../../../src/controller/metadata/image.js";
+import type { ConfigType } from "../../../src/controller/metadata/image-interfaces.js";
 import { effectiveTopicSettings } from "../../../src/controller/metadata/topic-settings.js";
 import { Model } from "./model.js";
 

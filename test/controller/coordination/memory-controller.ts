@@ -2,8 +2,8 @@
  * The smallest coordinator: one object in the process of its brokers, without a log, a quorum or a network. Decisions are those of coordination/decide, made on the newest
  * metadata and valid at once. It shows what a coordinator of another kind has to bring along, and so uses nothing of controller/ and raft/.
  */
-import type { NodeId } from "../../../src/platform/base/ids.js";
-import type { AdminCommand, AdminReply } from "../../../src/controller/coordination/admin.js";
+import type { NodeId } from "../../../src/platform/base/branded-id-types.js";
+import type { AdminCommand, AdminReply } from "../../../src/controller/coordination/admin-command-types.js";
 import {
   STAYS,
   type ControlledShutdown,
@@ -17,9 +17,9 @@ import type {
   LogEnd,
   SessionState,
   TopicIdPartition,
-} from "../../../src/controller/coordination/coordination.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
-import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+} from "../../../src/controller/coordination/broker-facing-interface.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import {
   decideRegister,
   fenceBlock,
@@ -28,7 +28,7 @@ import {
   unfenceBlock,
   type RegisterAt,
   type RegisterReply,
-} from "../../../src/controller/coordination/decide/brokers.js";
+} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import {
   decideContext,
   type DecideContext,
@@ -36,19 +36,19 @@ import {
 } from "../../../src/controller/coordination/decide/context.js";
 import { recoverRecords } from "../../../src/controller/coordination/decide/elections.js";
 import { bootstrapRecords } from "../../../src/controller/coordination/decide/bootstrap-records.js";
-import type { ConditionReport } from "../../../src/controller/coordination/coordination.js";
+import type { ConditionReport } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideProducerIds } from "../../../src/controller/coordination/decide/producer-ids.js";
 import { ReportedEnds } from "../../../src/controller/coordination/decide/reported-log-ends.js";
-import { ChangeLog } from "../../../src/controller/metadata/changes.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
-import type { ImageChanges } from "../../../src/controller/metadata/image.js";
+import { ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import type { ImageChanges } from "../../../src/controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL, type MetadataRecord } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";
-import type { World } from "../../../src/platform/world/world.js";
+import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 type Step = typeof fenceBlock;
 

@@ -1,5 +1,5 @@
 /** A metadata log without a quorum: what is decided is replayed at once. */
-import { nodeId, uuid, type NodeId } from "../../../src/platform/base/ids.js";
+import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   decideRegister,
   fenceBlock,
@@ -9,10 +9,10 @@ import {
   unfenceBlock,
   type RegisterAt,
   type Registering,
-} from "../../../src/controller/coordination/decide/brokers.js";
+} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import type { ControllerBuild, DecideContext, Decision } from "../../../src/controller/coordination/decide/context.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import {
   decodeBatch,
   encodeBatch,

@@ -1,9 +1,9 @@
 /** Below feature level 3 nodes write and send what older builds know; a node of this build makes the same of it. */
 import { Packr } from "msgpackr";
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import type { AdminCommand } from "../../../src/controller/coordination/admin.js";
-import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import type { AdminCommand } from "../../../src/controller/coordination/admin-command-types.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import { fromOlder, toOlder } from "../../../src/controller/coordination/legacy-admin-commands.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { FEATURE_LEVEL, encodeBatch, type MetadataRecord } from "../../../src/controller/metadata/records.js";

@@ -1,11 +1,11 @@
 /** Commands with thousands of items: answered as one, and decided in turns that leave room for heartbeats. */
 import { expect, test } from "vitest";
-import type { AdminCommand, NewTopic } from "../../../src/controller/coordination/admin.js";
+import type { AdminCommand, NewTopic } from "../../../src/controller/coordination/admin-command-types.js";
 import { decideInPieces } from "../../../src/controller/coordination/calls/large-admin-commands.js";
-import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
-import type { DecisionLog, Outcome } from "../../../src/controller/coordination/decision-log.js";
-import type { SecurityType } from "../../../src/controller/metadata/image.js";
+import type { DecisionLog, Outcome } from "../../../src/controller/coordination/metadata-storage-interface.js";
+import type { SecurityType } from "../../../src/controller/metadata/image-interfaces.js";
 import { encodeBatch } from "../../../src/controller/metadata/records.js";
 import { ids, Model } from "./model.js";
 

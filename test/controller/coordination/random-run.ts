@@ -1,5 +1,5 @@
 /** Commands in any order, drawn from a seed, as brokers and administrators could send them. */
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { decideElections, rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";

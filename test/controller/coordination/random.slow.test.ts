@@ -1,9 +1,9 @@
 /** Any sequence of commands keeps the rules of the metadata (docs/concepts/guarantees.md): each image on its own, and each step from one to the next. */
 import { expect, test } from "vitest";
-import { changesBetween, ChangeLog } from "../../../src/controller/metadata/changes.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
-import { replicationFactor } from "../../../src/controller/metadata/image.js";
+import { changesBetween, ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import { replicationFactor } from "../../../src/controller/metadata/image-interfaces.js";
 import { decodeBatch, encodeBatch } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
 import { snapshotBlocks, SnapshotLoader } from "../../../src/controller/metadata/snapshot.js";

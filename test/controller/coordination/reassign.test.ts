@@ -1,12 +1,12 @@
 /** Replicas reassigned (KIP-455), decision by decision. */
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { decideElections } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
 import { decideCreatePartitions, decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import { ids, Model } from "./model.js";
 
 /** Brokers 1 to 5 up, min.insync.replicas 2, topic t with one partition. */

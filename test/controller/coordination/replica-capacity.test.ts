@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { decideCreatePartitions, decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { REPLICA_BYTES } from "../../../src/platform/world/memory-shares.js";
+import { REPLICA_BYTES } from "../../../src/platform/world/memory-budget-split.js";
 import { Model } from "./model.js";
 
 /** Broker 2 has memory for 100 replicas. Broker 1 runs an older build, which does not say. */

@@ -1,15 +1,15 @@
 /** What the controller decides when brokers report slow, full and failed disks, and when a leader resigns. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import { START } from "../../../src/controller/coordination/decide/partition-change.js";
-import { impactBlock } from "../../../src/controller/coordination/shutdown/impact.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { impactBlock } from "../../../src/controller/coordination/shutdown/partition-availability-impact.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { conditionOf, type ReplicaCondition } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { ids, Model } from "./model.js";
 

@@ -1,9 +1,14 @@
 /** May this node stop now? The rule by its properties, and what partitions would miss beside a count by hand. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { nodeId, type NodeId } from "../../../src/platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
-import { impactBlock, merged, NO_IMPACT, type Impact } from "../../../src/controller/coordination/shutdown/impact.js";
+import {
+  impactBlock,
+  merged,
+  NO_IMPACT,
+  type Impact,
+} from "../../../src/controller/coordination/shutdown/partition-availability-impact.js";
 import { decideShutdown, type StopView } from "../../../src/controller/coordination/shutdown/shutdown-approval.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import { ids, Model } from "./model.js";

@@ -1,10 +1,13 @@
 /** Brokers that are gone for good: what is forgotten of them, and what must not be. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { decideUnregister, unfenceBlock } from "../../../src/controller/coordination/decide/brokers.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import {
+  decideUnregister,
+  unfenceBlock,
+} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
 import { ids, Model } from "./model.js";
 

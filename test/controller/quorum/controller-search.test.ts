@@ -1,8 +1,8 @@
 /** Why a broker has no controller, in words; and how often people are told of what goes on. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ControllerSearch } from "../../../src/controller/quorum/controller-search.js";
-import { Reminder } from "../../../src/platform/world/warning-reminder.js";
+import { Reminder } from "../../../src/platform/world/repeating-warning.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 
 const controllers = [1, 2, 3].map((id) => ({ id: nodeId(id), host: `c${id}`, port: 9093 }));

@@ -1,7 +1,7 @@
 /** Controllers and brokers together on virtual time: registration, fencing, failover, the feed. */
 import { describe, expect, test } from "vitest";
-import { NO_UUID, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/ids.js";
-import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
+import { NO_UUID, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
+import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/raft-mode-broker-membership.js";
 import type { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
 import { ControllerService } from "../../../src/controller/quorum/controller-service.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
@@ -10,12 +10,12 @@ import {
   SESSION,
   type BrokerRequest,
   type ControllerResponse,
-} from "../../../src/controller/coordination/wire.js";
-import type { BrokerRegistration, SessionState } from "../../../src/controller/coordination/coordination.js";
+} from "../../../src/controller/coordination/broker-controller-messages.js";
+import type { BrokerRegistration, SessionState } from "../../../src/controller/coordination/broker-facing-interface.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import { checkImage } from "../../../src/controller/metadata/check-image.js";
-import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
+import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { TestQuorum } from "./quorum.js";
 import { TestNet, type TestNode } from "./world.js";

@@ -1,8 +1,8 @@
 /** What dials prove of a broker whose session has ended. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../src/controller/coordination/failure-detector/failure-detector.js";
-import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { TestNet } from "./world.js";
 
 test.each([

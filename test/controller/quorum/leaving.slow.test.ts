@@ -1,15 +1,15 @@
 /** Nodes that leave a cluster on virtual time: one at a time, together, beside a dead one, past a new controller, and beside older builds. */
 import { describe, expect, test } from "vitest";
-import { nodeId, uuid, type NodeId } from "../../../src/platform/base/ids.js";
-import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
+import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
+import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/raft-mode-broker-membership.js";
 import { ControllerShutdown } from "../../../src/controller/coordination/shutdown/controller-shutdown.js";
 import type { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
 import { ControllerService } from "../../../src/controller/quorum/controller-service.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
-import { SESSION, type BrokerRequest } from "../../../src/controller/coordination/wire.js";
+import { SESSION, type BrokerRequest } from "../../../src/controller/coordination/broker-controller-messages.js";
 import type { StopStanding } from "../../../src/controller/coordination/shutdown/controlled-shutdown.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import type { Quorum } from "../../../src/controller/raft/quorum.js";
+import type { Quorum } from "../../../src/controller/raft/quorum-interfaces.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { TestQuorum } from "./quorum.js";
 import { TestNet, type TestNode } from "./world.js";

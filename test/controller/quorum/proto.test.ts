@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decodeCall, encodeCall, WireError } from "../../../src/controller/coordination/calls/envelope.js";
-import { checkedRequest, type BrokerRequest } from "../../../src/controller/coordination/wire.js";
+import { checkedRequest, type BrokerRequest } from "../../../src/controller/coordination/broker-controller-messages.js";
 
 test("another Protobuf implementation reads and writes compatible bytes", () => {
   const call = protobuf

@@ -1,5 +1,5 @@
 /** A quorum in memory: entries commit one millisecond after they were proposed, on every member; leadership goes where the test says. */
-import { nodeId, uuid, type NodeId } from "../../../src/platform/base/ids.js";
+import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import type {
   ExpectedPeer,
   Leadership,
@@ -7,7 +7,7 @@ import type {
   Quorum,
   QuorumStatus,
   StateMachine,
-} from "../../../src/controller/raft/quorum.js";
+} from "../../../src/controller/raft/quorum-interfaces.js";
 import { memberReport } from "../../../src/controller/raft/member-state-report.js";
 import type { TestNet, TestNode } from "./world.js";
 

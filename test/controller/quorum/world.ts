@@ -5,13 +5,13 @@
  * It stays beside the Worlds from a seed since tests count its events, to show that nothing ticks at rest, and take away what serves a session: there a
  * message is many events, and a port is open or closed as a whole.
  */
-import { uuid } from "../../../src/platform/base/ids.js";
-import { EventRing } from "../../../src/platform/world/event-ring.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
+import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
-import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { World } from "../../../src/platform/world/world.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 
 interface Timer {
   readonly atMs: number;

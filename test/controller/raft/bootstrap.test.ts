@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { decideBootstrap, type BootstrapRules } from "../../../src/controller/raft/bootstrap-decision.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";
 

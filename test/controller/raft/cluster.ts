@@ -2,8 +2,8 @@
  * Pure cores joined by queues, with disks that forget what was not synced. After every event the properties of Raft (election safety, log matching, leader completeness, state machine
  * safety and what follows from them) are checked on what all members did: judged by what was durable and what was sent, never by a member's own claim.
  */
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
-import { Entries } from "../../../src/controller/raft/core/entries.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
+import { Entries } from "../../../src/controller/raft/core/in-memory-log.js";
 import { maySubmit } from "../../../src/controller/raft/core/leader.js";
 import { mayChange } from "../../../src/controller/raft/core/membership.js";
 import {
@@ -15,9 +15,14 @@ import {
 } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
-import { mayRenew } from "../../../src/controller/raft/core/lease-renewal.js";
+import { mayRenew } from "../../../src/controller/raft/core/broker-lease-window.js";
 import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/state.js";
-import { encodeMembership, everyone, isQuorum, votersChanged } from "../../../src/controller/raft/members.js";
+import {
+  encodeMembership,
+  everyone,
+  isQuorum,
+  votersChanged,
+} from "../../../src/controller/raft/membership-codec-and-majority.js";
 import {
   memberKey,
   ORIGIN,

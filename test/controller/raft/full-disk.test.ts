@@ -1,8 +1,8 @@
 /** A quorum on disks that are full. FULL_DISK=all tries each call of a member's life. */
 import { afterEach, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { startQuorum } from "../../../src/controller/raft/driver.js";
-import type { Quorum } from "../../../src/controller/raft/quorum.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
+import type { Quorum } from "../../../src/controller/raft/quorum-interfaces.js";
 import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { FOLDER, Nodes, PORT, TextMachine, type TestNode } from "./nodes.js";
 

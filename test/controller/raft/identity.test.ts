@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { IdentityError, openIdentity, writeIdentity } from "../../../src/controller/raft/store/identity.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { IdentityError, openIdentity, writeIdentity } from "../../../src/controller/raft/store/meta-properties.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
 test("any flipped bit in meta.properties is rejected, since a node that lost only its cluster id could vote twice", async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
 import { joiningMember, nextMembership } from "../../../src/controller/raft/voter-change.js";
 import { member } from "./cluster.js";

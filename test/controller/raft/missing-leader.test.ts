@@ -1,9 +1,9 @@
 /** What a node without a leader says: whom it awaits, where, and how the last dial there ended. */
 import { expect, test } from "vitest";
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
-import { missingLeaderReason } from "../../../src/controller/raft/status.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
+import { missingLeaderReason } from "../../../src/controller/raft/describe-quorum-status.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";
-import type { MissingNode } from "../../../src/platform/world/missing-nodes.js";
+import type { MissingNode } from "../../../src/platform/world/unreachable-nodes-message.js";
 
 const CLUSTER_LATER = "";
 const disk = (id: number) => uuid(String(id).padStart(22, "d"));

@@ -1,9 +1,9 @@
 /** Whole members of a quorum in simulated time, each on a machine of its own. */
-import { nodeId } from "../../../src/platform/base/ids.js";
-import { startQuorum } from "../../../src/controller/raft/driver.js";
-import type { Leadership, Quorum, QuorumConfig, StateMachine } from "../../../src/controller/raft/quorum.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
+import type { Leadership, Quorum, QuorumConfig, StateMachine } from "../../../src/controller/raft/quorum-interfaces.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
 import { LiveStage } from "../../testing/sim-host/live-stage.js";
 
 /** Remembers the data entries as text. */

@@ -1,7 +1,7 @@
 /** Nodes that are found by their number: a quorum grows and shrinks while nobody's settings change, and nobody founds a second cluster. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { nodeId } from "../../../src/platform/base/ids.js";
-import type { QuorumConfig } from "../../../src/controller/raft/quorum.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import type { QuorumConfig } from "../../../src/controller/raft/quorum-interfaces.js";
 import { Nodes, type TestNode } from "./nodes.js";
 
 describe("a quorum configured by voter count", () => {

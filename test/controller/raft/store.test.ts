@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { uuid } from "../../../src/platform/base/ids.js";
-import { adoptCluster, openDisk } from "../../../src/controller/raft/store/open-disk.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
+import { adoptCluster, openDisk } from "../../../src/controller/raft/store/open-metadata-directory.js";
 import { RaftStore, VoteLost, writeFirstVote, type Write } from "../../../src/controller/raft/store/raft-store.js";
 import type { Entry, Snapshot } from "../../../src/controller/raft/types.js";
 import { makeDirectoryDurably } from "../../../src/platform/world/atomic-file.js";

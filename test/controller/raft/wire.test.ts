@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Message } from "../../../src/controller/raft/core/messages.js";
 import { BODIES, decodeEnvelope, encodeEnvelope, WireError, type Envelope } from "../../../src/controller/raft/wire.js";
 

@@ -1,5 +1,5 @@
 /** Our server keeps what ZooKeeper promises: the suite is the same as for Apache ZooKeeper. */
-import { nodeId } from "../../../src/platform/base/ids.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startZooKeeperServer } from "../../../src/controller/zookeeper/server/server.js";
 import { conformance } from "./conformance.js";
 

@@ -4,12 +4,12 @@
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, describe, expect, test } from "vitest";
-import { processAtPort } from "../../../src/platform/host/network/process-sockets.js";
+import { processAtPort } from "../../../src/platform/host/network/process-tcp-stats.js";
 import { fromService, nodeParty, SERVICE } from "../../../src/testing/lab/compare/network-partitions.js";
 import { Cuts, type Party, Relay } from "../../../src/testing/lab/compare/tcp-relay.js";
-import type { FoundZooKeeper } from "../../../src/testing/lab/find-zookeeper.js";
-import { startRealZooKeeper } from "../../../src/testing/lab/real-zookeeper.js";
-import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-server.js";
+import type { FoundZooKeeper } from "../../../src/testing/lab/locate-zookeeper-jars.js";
+import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
+import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-child-process.js";
 import { ProcessCluster, until } from "../../e2e/cluster.js";
 import { type HostMaking, hostMaking } from "../../platform/host/making.js";
 import { findRealZooKeeper } from "./real-zookeeper.js";

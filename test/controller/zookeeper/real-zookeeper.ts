@@ -1,6 +1,6 @@
 /** Apache ZooKeeper for tests: the product's own way to find and start it, and a loud line where it cannot be had. */
-import { type FoundZooKeeper, findZooKeeper } from "../../../src/testing/lab/find-zookeeper.js";
-import { startRealZooKeeper } from "../../../src/testing/lab/real-zookeeper.js";
+import { type FoundZooKeeper, findZooKeeper } from "../../../src/testing/lab/locate-zookeeper-jars.js";
+import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
 import { type HostMaking, hostMaking } from "../../platform/host/making.js";
 import type { Ensemble } from "./conformance.js";
 

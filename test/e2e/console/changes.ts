@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { type Admin, ConfigResourceTypes, type Message, type Producer } from "kafkajs";
 import type { Locator, Page } from "playwright-core";
 import { expect, test } from "vitest";
-import type { Changes, Preview } from "../../../src/protocol/reports/change-requests.js";
+import type { Changes, Preview } from "../../../src/protocol/reports/console-change-forms.js";
 import { openQueue } from "../../../src/queue.js";
 import { Browser } from "../../console/server/browser.js";
 import { startConsole } from "../../console/server/serve.js";

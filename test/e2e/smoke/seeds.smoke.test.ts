@@ -1,6 +1,6 @@
 /** A few short runs of the whole cluster in the simulator. `.ci/run` plays many more, by test/harness/swarm/run.mjs. */
 import { expect, test } from "vitest";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 

@@ -4,24 +4,33 @@
  */
 import { NO_RPC } from "../../../src/platform/host/rpc/no-rpc.js";
 import { openLog } from "../../../src/platform/host/logging/logger.js";
-import { type HostWorld, makeWorld } from "../../../src/platform/host/world.js";
-import type { FinalPosition } from "../../../src/testing/simulator/oracle/history.js";
-import type { Partition } from "../../../src/testing/simulator/oracle/operation.js";
-import { Oracle } from "../../../src/testing/simulator/oracle/oracle.js";
-import type { Allowances } from "../../../src/testing/simulator/oracle/rule.js";
-import type { ClientPlan, TopicPlan } from "../../../src/testing/simulator/plan/plan.js";
+import { type HostWorld, makeWorld } from "../../../src/platform/host/create-real-world.js";
+import type { FinalPosition } from "../../../src/testing/simulator/oracle/client-operation-history.js";
+import type { Partition } from "../../../src/testing/simulator/oracle/client-operation-types.js";
+import { Oracle } from "../../../src/testing/simulator/oracle/client-history-checker.js";
+import type { Allowances } from "../../../src/testing/simulator/oracle/rule-interface.js";
+import type { ClientPlan, TopicPlan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import type { Counts } from "../../../src/testing/simulator/run-types.js";
 import type { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
-import { Admin, adminTopics } from "../../../src/testing/simulator/workload/admin.js";
-import { type Actor, type ClientProcess, Context, type Site } from "../../../src/testing/simulator/workload/context.js";
+import { Admin, adminTopics } from "../../../src/testing/simulator/workload/topic-admin-client.js";
+import {
+  type Actor,
+  type ClientProcess,
+  Context,
+  type Site,
+} from "../../../src/testing/simulator/workload/shared-client-context.js";
 import { FinalReader } from "../../../src/testing/simulator/workload/final-reader.js";
 import { GroupMember } from "../../../src/testing/simulator/workload/classic-group-member.js";
-import { OffsetMonitor } from "../../../src/testing/simulator/workload/offset-monitor.js";
+import { OffsetMonitor } from "../../../src/testing/simulator/workload/committed-offset-poller.js";
 import { Producer } from "../../../src/testing/simulator/workload/producer.js";
-import { Reader } from "../../../src/testing/simulator/workload/reader.js";
+import { Reader } from "../../../src/testing/simulator/workload/standalone-consumer.js";
 import { Reassigner } from "../../../src/testing/simulator/workload/reassigner.js";
 import { Setup } from "../../../src/testing/simulator/workload/topic-setup.js";
-import { drawVersions, NEWEST, type Versions } from "../../../src/testing/simulator/workload/requests.js";
+import {
+  drawVersions,
+  NEWEST,
+  type Versions,
+} from "../../../src/testing/simulator/workload/request-building-helpers.js";
 
 export const TOPICS: readonly TopicPlan[] = [
   { name: "ledger", partitions: 8, replicas: 3, configs: {} },

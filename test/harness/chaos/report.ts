@@ -1,5 +1,5 @@
 /** What a person sees of a run: a line that lives, and a table at the end. */
-import { table } from "../../../src/platform/base/table.js";
+import { table } from "../../../src/platform/base/terminal-table.js";
 import type { InjectedFault } from "./fault-runner.js";
 import type { Result } from "./run.js";
 

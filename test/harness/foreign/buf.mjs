@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 import { chanceFrom, randomJson, randomSchema } from "./buf-random.mjs";
 
 const ours = createRequire(import.meta.url);
-const { PROTOBUF } = ours("../../../dist/protocol/schemas/protobuf/protobuf.js");
-const { builtInImport, builtInPaths } = ours("../../../dist/protocol/schemas/protobuf/built-ins.js");
+const { PROTOBUF } = ours("../../../dist/protocol/schemas/protobuf/schema-format-adapter.js");
+const { builtInImport, builtInPaths } = ours("../../../dist/protocol/schemas/protobuf/built-in-imports.js");
 const protobufjs = ours("protobufjs");
 const theirs = createRequire(path.join(process.env.BUF, "package.json"));
 const { createFileRegistry, fromBinary, fromJson, toBinary, toJson } = theirs("@bufbuild/protobuf");

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { withCluster } from "../../../dist/cli/run-command.js";
+import { withCluster } from "../../../dist/cli/run-cluster-command.js";
 import { errorName } from "../../../dist/protocol/wire/errors.js";
 import * as alter from "../../../dist/protocol/wire/messages/34-alter-replica-log-dirs.js";
 import * as describe from "../../../dist/protocol/wire/messages/35-describe-log-dirs.js";

@@ -1,5 +1,5 @@
 /*
- * A follower rejoins the ISR under continuous writes: src/broker/replication/leader/isr-join-wait.ts and
+ * A follower rejoins the ISR under continuous writes: src/broker/replication/leader/watermark-wait-for-joiners.ts and
  * src/broker/replication/follower/followed-partition.ts.
  *
  * Offsets are distances below the high watermark. The ISR commits up to RATE records during each of the follower's

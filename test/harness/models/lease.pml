@@ -1,5 +1,5 @@
 /*
- * Lease handover between controllers: src/controller/raft/core/lease-renewal.ts and
+ * Lease handover between controllers: src/controller/raft/core/broker-lease-window.ts and
  * src/controller/coordination/failure-detector/broker-liveness.ts.
  *
  * There are three voters. The old leader renews a broker's lease while the follower acknowledges its rounds. The

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
 import { INVARIANTS } from "../../../src/testing/simulator/invariants/all.js";
-import { readPlan } from "../../../src/testing/simulator/plan/read.js";
+import { readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
 import { applyHunks, changedLines, parsePatch, readMeasured } from "./patch.mjs";
 import { mutants, mutated, readSource } from "./sources.js";
 

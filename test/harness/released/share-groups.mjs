@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
 const built = async (file) => (await import(pathToFileURL(resolve("dist", file)).href)).default;
-const { messagesOf } = await built("protocol/wire/apis.js");
+const { messagesOf } = await built("protocol/wire/supported-apis.js");
 const { errorName } = await built("protocol/wire/errors.js");
 const { decodeResponse, encodeRequestFrame, FrameSplitter } = await built("protocol/wire/frame.js");
 

@@ -14,7 +14,7 @@ const ON_ZOOKEEPER_EVERY = 8;
 export const simulator = (path) => createRequire(import.meta.url)(join(ROOT, "dist/testing/simulator", path));
 const { drawPlan } = simulator("plan/random-plan.js");
 const { drawNarrowPlan } = simulator("plan/narrow-fault-profiles.js");
-const { readPlan } = simulator("plan/read.js");
+const { readPlan } = simulator("plan/read-saved-plan.js");
 
 /** @param kind "narrow" or "full" */
 export function draw(kind, prefix, number) {

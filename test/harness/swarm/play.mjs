@@ -12,7 +12,7 @@ const load = createRequire(join(resolve(process.argv[2] ?? "."), "package.json")
 const { drawPlan } = load("./dist/testing/simulator/plan/random-plan.js");
 const { drawNarrowPlan } = load("./dist/testing/simulator/plan/narrow-fault-profiles.js");
 const { runPlan } = load("./dist/testing/simulator/run-plan.js");
-const { PARTS } = load("./dist/testing/simulator/default-run-parts.js");
+const { PARTS } = load("./dist/testing/simulator/default-workload-and-invariants.js");
 
 const LIMITS = { maxEvents: 8_000_000, maxRealMs: Infinity }; // of one run; hitting one is a violation. players.mjs limits its time
 

@@ -5,9 +5,9 @@ import { simulator } from "./plans.mjs";
 
 const { listed, Tally } = simulator("seed-results-tally.js");
 const { DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, STALL_KINDS, SWARM_KINDS } =
-  simulator("faults/fault-injectors.js");
+  simulator("faults/injector-registry.js");
 export const KINDS = [...SWARM_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS];
-export const { POINTS } = simulator("coverage/points.js");
+export const { POINTS } = simulator("coverage/rare-scenario-list.js");
 
 export const describe = ({ rule, atMs, text }) =>
   `${rule} at ${(atMs / 1000).toFixed(3)} s: ${text.split("\n").slice(0, 4).join("\n    ")}`;

@@ -4,7 +4,7 @@ import { playMutants } from "./mutants.mjs";
 import { draw, saveFailure, simulator } from "./plans.mjs";
 import { KINDS, POINTS } from "./report.mjs";
 
-const { shrink } = simulator("shrink.js");
+const { shrink } = simulator("shrink-failing-plan.js");
 const NARROW_PER_FULL = 2;
 /** With this many full plans, every kind of fault has to take effect and every coverage point has to be reached. */
 const COVERING_SEEDS = 200;

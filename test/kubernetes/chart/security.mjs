@@ -154,7 +154,8 @@ function portProblems(work, { values, properties, warning }) {
   const file = saveProperties(work, "node.properties", `${properties}\nkontiki.quorum.size=1`);
   const { settings } = built("node/load-settings.js").loadSettings(file, POD);
   const { listeners, nodeSecurity } = built("node/config.js").nodeConfig(settings);
-  if (!listeners.some(built("node/web-listener.js").isGuarded)) return warning === "" ? [] : ["needless warning"];
+  if (!listeners.some(built("node/http-listener-helpers.js").isGuarded))
+    return warning === "" ? [] : ["needless warning"];
   const open = listeners
     .filter(({ security: { sasl, tls } }) => sasl === null && tls?.clients !== "required")
     .map(({ name, bind }) => ({ name, port: bind.port }))

@@ -77,8 +77,8 @@ export function asEachPod(objects, look) {
   const { loadSettings } = require(join(repository, "dist/node/load-settings.js"));
   const { nodeConfig } = require(join(repository, "dist/node/config.js"));
   const { consoleConfig } = require(join(repository, "dist/node/console/config.js"));
-  const { registryConfig } = require(join(repository, "dist/node/schemas/config.js"));
-  const { hasRegistry } = require(join(repository, "dist/node/schemas/setting.js"));
+  const { registryConfig } = require(join(repository, "dist/node/schemas/registry-listener-config.js"));
+  const { hasRegistry } = require(join(repository, "dist/node/schemas/registry-enabled-check.js"));
   const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
   const placed = withSecrets(folder);
   saveOwnSecrets(folder, objects);

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { Recent } from "../../../src/platform/base/recent-totals.js";
-import { quantileMs, Times } from "../../../src/broker/server/request-times.js";
+import { Recent } from "../../../src/platform/base/counter-rate-samples.js";
+import { quantileMs, Times } from "../../../src/broker/server/request-latency-histograms.js";
 import type { GroupSummary } from "../../../src/broker/groups/describe.js";
-import type { MetadataImage } from "../../../src/controller/metadata/image.js";
-import type { EndOffsets } from "../../../src/node/metrics/end-offsets.js";
+import type { MetadataImage } from "../../../src/controller/metadata/image-interfaces.js";
+import type { EndOffsets } from "../../../src/node/metrics/lag-offset-lookup.js";
 import { observeGroups } from "../../../src/node/metrics/group-metrics.js";
 import { observePartitions } from "../../../src/node/metrics/partition-metrics.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import { isFailure, Traffic } from "../../../src/broker/replication/traffic-counters.js";
-import { labelText } from "../../../src/platform/world/meter.js";
+import { isFailure, Traffic } from "../../../src/broker/replication/topic-client-traffic-counters.js";
+import { labelText } from "../../../src/platform/world/metrics-interface.js";
 import { metricsIn, scrapeOf } from "./prometheus.js";
 
 test("quantiles of request times are right within a tenth, whatever their size", () => {

@@ -1,7 +1,7 @@
 /** As much of Prometheus as tests need: a scrape, its text format, and which metrics an expression names. */
-import { HostMeter } from "../../../src/platform/host/metrics/meter.js";
+import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
-import type { Meter } from "../../../src/platform/world/meter.js";
+import type { Meter } from "../../../src/platform/world/metrics-interface.js";
 
 /** What a scrape shows of the metrics that `observe` adds. */
 export async function scrapeOf(observe: (meter: Meter) => void): Promise<readonly Sample[]> {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { uuid } from "../../../src/platform/base/ids.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { observeShareLag } from "../../../src/node/metrics/share-lag.js";
 import { observeShare } from "../../../src/node/metrics/share-metrics.js";
-import type { Meter } from "../../../src/platform/world/meter.js";
+import type { Meter } from "../../../src/platform/world/metrics-interface.js";
 import { ShareCluster } from "../../broker/share/leader.js";
 import { scrapeOf } from "./prometheus.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
-import { MemoryShare } from "../../../src/platform/world/memory.js";
+import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
 
 test("pools keep idle buffers within their common share, and replace unused sizes", () => {
   const share = new MemoryShare("record-cache", 8192);

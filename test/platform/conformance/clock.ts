@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { expectNeverSettled, later, type MakeMaking, within } from "./making.js";
 
 export function describeClock(name: string, make: MakeMaking): void {

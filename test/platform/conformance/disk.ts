@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { expectNeverSettled, faultOf, type MakeMaking, within } from "./making.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

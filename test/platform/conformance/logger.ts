@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { type Making } from "./making.js";
 
 /** @param lines what the making's loggers have written, one object a line, in order */

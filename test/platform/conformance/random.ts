@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { NO_UUID, uuid } from "../../../src/platform/base/ids.js";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { type MakeMaking, within } from "./making.js";
 
 export function describeRandom(name: string, make: MakeMaking): void {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
-import type { World } from "../../../src/platform/world/world.js";
-import { Halted } from "../../../src/platform/world/lifetime.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { later, until } from "./making.js";
 
 /** Two roles, of which the first serves at `address` and the second opens streams to it. */

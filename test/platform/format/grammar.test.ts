@@ -1,11 +1,11 @@
 /** Options, cluster.yaml and the test kit read one grammar, which takes what each released parser took. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { duration, latency, longDuration } from "../../../src/cli/options.js";
+import { duration, latency, longDuration } from "../../../src/cli/option-value-parsers.js";
 import { UsageError } from "../../../src/client/cluster/errors.js";
 import { durationMs } from "../../../src/testing/kit/duration.js";
-import { amountOf, wholeNumber } from "../../../src/platform/format/amounts.js";
-import { byteCount, startAt } from "../../../src/tools/common/input-values.js";
+import { amountOf, wholeNumber } from "../../../src/platform/format/setting-values-with-units.js";
+import { byteCount, startAt } from "../../../src/tools/common/parse-option-values.js";
 import * as released from "./released-parsers.js";
 
 const words = (text: string) => fc.constantFrom(...text.split(" "));

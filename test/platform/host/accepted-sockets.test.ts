@@ -5,7 +5,7 @@ import * as net from "node:net";
 import * as tls from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ACCEPTS_PER_TURN } from "../../../src/platform/host/network/accept-pending.js";
-import { socketCalls } from "../../../src/platform/host/network/socket-calls.js";
+import { socketCalls } from "../../../src/platform/host/network/socket-syscalls.js";
 import type { Connection, ListenOptions, SocketBuffers } from "../../../src/platform/world/network.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { hostMaking } from "./making.js";

@@ -1,8 +1,13 @@
 /** Where a Disk's names lie by the rules of Windows and of POSIX, both tried here. */
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
-import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "../../../src/platform/host/disk/paths.js";
-import { absolutePath } from "../../../src/platform/host/process/process.js";
+import {
+  isCaseInsensitive,
+  resolvePath,
+  withSlashes,
+  type DiskRoot,
+} from "../../../src/platform/host/disk/portable-path-mapping.js";
+import { absolutePath } from "../../../src/platform/host/process/args-env-stdio.js";
 
 const posix: DiskRoot = { rules: path.posix, directory: "/srv/kontiki" };
 const windows: DiskRoot = { rules: path.win32, directory: "C:\\data\\kontiki" };

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { DiskGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
 import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
-import type { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
+import type { HostLifetime } from "../../../src/platform/host/process/async-halt-guard.js";
 import { hostMaking } from "./making.js";
 
 test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "vitest";
-import { errorColumns } from "../../../src/platform/host/process/process.js";
+import { errorColumns } from "../../../src/platform/host/process/args-env-stdio.js";
 
 const [out, error] = [process.stdout.isTTY, process.stderr.isTTY];
 afterEach(() => {

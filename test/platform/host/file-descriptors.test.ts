@@ -1,8 +1,8 @@
 /** A process that can open no file more has a disk that is as good as before. */
 import { describe, expect, test } from "vitest";
-import { diskFault } from "../../../src/platform/host/disk/fault.js";
-import { FileDescriptors, openFilesShare } from "../../../src/platform/host/disk/file-descriptors.js";
-import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
+import { diskFault } from "../../../src/platform/host/disk/file-error-mapping.js";
+import { FileDescriptors, openFilesShare } from "../../../src/platform/host/disk/file-descriptor-budget.js";
+import { HostLifetime } from "../../../src/platform/host/process/async-halt-guard.js";
 
 const failure = (code: string) => Object.assign(new Error(`${code}: it cannot be`), { code });
 

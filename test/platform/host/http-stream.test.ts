@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { Semaphore } from "../../../src/platform/base/semaphore.js";
-import { serveHttp } from "../../../src/platform/host/http/http.js";
+import { serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
 
 const PIECE = Buffer.alloc(2 ** 20, "x");
 

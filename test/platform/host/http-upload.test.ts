@@ -6,7 +6,7 @@ import { HttpClient } from "../../../src/platform/host/http/client.js";
 
 const sendBuffer = vi.hoisted(() => ({ bytes: 0 }));
 vi.mock("../../../src/platform/host/real-timers.js", () => import("./fakeable-timers.js"));
-vi.mock("../../../src/platform/host/network/unacknowledged.js", () => ({
+vi.mock("../../../src/platform/host/network/unacknowledged-tcp-bytes.js", () => ({
   unacknowledgedBytes: () => sendBuffer.bytes,
 }));
 

@@ -2,12 +2,12 @@
 import type { LookupAddress } from "node:dns";
 import * as net from "node:net";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { connectKnownFirst } from "../../../src/platform/host/network/dial-known-address.js";
+import { connectKnownFirst } from "../../../src/platform/host/network/connect-cached-address.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
 import { DnsCache } from "../../../src/platform/world/dns-cache.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
-import { NO_HANDLERS } from "../../../src/platform/world/rpc-carrier.js";
+import { NO_HANDLERS } from "../../../src/platform/world/rpc-transport-adapter.js";
 import { faultOf } from "../conformance/making.js";
 import { hostMaking, type HostMaking } from "./making.js";
 

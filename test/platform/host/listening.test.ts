@@ -1,10 +1,10 @@
 /** What a listener's host means, the same for clients, for controllers and for HTTP. */
 import * as os from "node:os";
 import { expect, test } from "vitest";
-import { addressesOf } from "../../../src/platform/host/network/listening.js";
-import { serveHttp } from "../../../src/platform/host/http/http.js";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
-import { addressText } from "../../../src/platform/world/address.js";
+import { addressesOf } from "../../../src/platform/host/network/listener-bind-addresses.js";
+import { serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { addressText } from "../../../src/platform/world/host-port-format.js";
 import { hostMaking } from "./making.js";
 
 const IPV6 = Object.values(os.networkInterfaces()).some(

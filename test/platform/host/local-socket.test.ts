@@ -4,8 +4,8 @@ import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { lockFile } from "../../../src/platform/host/disk/lock.js";
-import { askName, serveName } from "../../../src/platform/host/network/local-socket.js";
+import { lockFile } from "../../../src/platform/host/disk/exclusive-file-lock.js";
+import { askName, serveName } from "../../../src/platform/host/network/unix-socket-json-rpc.js";
 
 test("names and locks have the same address in every version of Node", async () => {
   const listen = vi.spyOn(Server.prototype, "listen");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { logFormat } from "../../../src/platform/host/logging/log-format.js";
+import { logFormat } from "../../../src/platform/host/logging/log-format-setting.js";
 import { humanReadable } from "../../../src/platform/host/logging/logger.js";
 
 test("lines are for people on a terminal and for programs elsewhere, unless one says which", () => {

@@ -1,7 +1,7 @@
 import { lookup, lookupService } from "node:dns/promises";
 import { hostname } from "node:os";
 import { afterEach, expect, test, vi } from "vitest";
-import { machineName } from "../../../src/platform/host/process/machine-name.js";
+import { machineName } from "../../../src/platform/host/process/canonical-hostname.js";
 
 vi.mock("node:dns/promises", () => ({ lookup: vi.fn(), lookupService: vi.fn() }));
 vi.mock("../../../src/platform/host/real-timers.js", () => import("./fakeable-timers.js"));

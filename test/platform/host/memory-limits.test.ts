@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isDescriptorPath } from "../../../src/platform/host/disk/input-file.js";
+import { isDescriptorPath } from "../../../src/platform/host/disk/read-user-file.js";
 import { collectorFlags, heapFlags } from "../../../src/platform/host/process/heap-size.js";
 import { detectLimit, oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { HostMeter } from "../../../src/platform/host/metrics/meter.js";
+import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
-import { labelText, SampleList, samples } from "../../../src/platform/world/meter.js";
+import { labelText, SampleList, samples } from "../../../src/platform/world/metrics-interface.js";
 
 const textOf = async (...meters: readonly HostMeter[]) =>
   Buffer.concat(await prometheusText(await Promise.all(meters.map((meter) => meter.scrape())))).toString();

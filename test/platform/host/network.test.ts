@@ -3,7 +3,7 @@ import * as os from "node:os";
 import { expect, test, vi } from "vitest";
 import { describeNetwork } from "../conformance/network.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
-import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptors.js";
+import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptor-budget.js";
 import { hostMaking } from "./making.js";
 
 /** No name server is asked. */

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { NodeEvents } from "../../../src/platform/host/process/node-events.js";
-import type { EventName } from "../../../src/platform/world/events.js";
+import { NodeEvents } from "../../../src/platform/host/process/node-log-summarizer.js";
+import type { EventName } from "../../../src/platform/world/log-event-names.js";
 
 test("events that matter come at once, the same one of many partitions as a number", () => {
   const shown: string[] = [];

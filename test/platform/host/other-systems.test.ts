@@ -4,10 +4,14 @@ import * as net from "node:net";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { fileQuirks, retryWhileOpen } from "../../../src/platform/host/disk/file-quirks.js";
-import { exclusiveFlags, openExclusively, type OpenLockSystem } from "../../../src/platform/host/disk/lock.js";
-import { exportLine } from "../../../src/platform/host/process/process.js";
-import { stopAsked, stopMessage } from "../../../src/platform/host/process/stop-message.js";
+import { fileQuirks, retryWhileOpen } from "../../../src/platform/host/disk/os-filesystem-quirks.js";
+import {
+  exclusiveFlags,
+  openExclusively,
+  type OpenLockSystem,
+} from "../../../src/platform/host/disk/exclusive-file-lock.js";
+import { exportLine } from "../../../src/platform/host/process/args-env-stdio.js";
+import { stopAsked, stopMessage } from "../../../src/platform/host/process/ipc-stop-message.js";
 
 const work = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-systems-"));
 afterAll(() => fs.rmSync(work, { recursive: true, force: true }));

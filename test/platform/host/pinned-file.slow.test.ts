@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { canSendFiles } from "../../../src/platform/host/network/kernel-send.js";
+import { canSendFiles } from "../../../src/platform/host/network/zero-copy-sendfile.js";
 import type { Disk } from "../../../src/platform/world/disk.js";
 import { hostMaking } from "./making.js";
 

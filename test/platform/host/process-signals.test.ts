@@ -1,6 +1,6 @@
 /** What a process can tell of how it was started, from what Linux shows of it. */
 import { expect, test } from "vitest";
-import { isAwaitedByNpm } from "../../../src/platform/host/process/parent.js";
+import { isAwaitedByNpm } from "../../../src/platform/host/process/parent-exit-and-ipc.js";
 import { ignoresHangup, missedSignal } from "../../../src/platform/host/process/signals.js";
 
 const status = (name: string, mask: string) =>

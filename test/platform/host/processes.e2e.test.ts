@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { type ChildProcess, spawn } from "node:child_process";
 import * as path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { later } from "../conformance/making.js";
 import { type Built, buildHost } from "./built.js";
@@ -48,8 +48,8 @@ async function within(work: (making: HostMaking) => Promise<void>): Promise<void
 }
 
 const worldScript = (body: string) => `
-const { makeWorld } = require("./host/world.js");
-const { RpcHub } = require("./host/rpc/hub.js");
+const { makeWorld } = require("./host/create-real-world.js");
+const { RpcHub } = require("./host/rpc/stream-router.js");
 const { openLog } = require("./host/logging/logger.js");
 (async () => {
   const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: Number(process.argv[3] ?? 0) } });
@@ -202,7 +202,7 @@ test("disk, rpc and network all work on a pool of one, of four and of sixteen th
       const files = Array.from({ length: 30 }, (_, i) => world.disk.open("pool-" + i, { create: true }));
       for (const file of files) file.writeAt(0, [Buffer.from("x")]);
       await Promise.all(files.flatMap((file) => [file.sync(), file.read(0, new Uint8Array(1)), world.disk.list("."), world.disk.readFile("pool-1")]));
-      console.log("done", require("./host/threads/thread-pool.js").threadPoolSize());
+      console.log("done", require("./host/threads/libuv-pool-limiter.js").threadPoolSize());
       process.exit(0);
     `),
     );
@@ -222,7 +222,7 @@ test.each(["throw { late: 7 }", "void Promise.reject(new Map([[1, 'late 7']]))"]
   async (act) => {
     const script = built.script(
       `thrower-${act.length}.js`,
-      `require("./host/process/process.js").onUncaughtError((error) => (console.log(error instanceof Error, error.message.replaceAll("\\n", " ")), process.exit(0)));
+      `require("./host/process/args-env-stdio.js").onUncaughtError((error) => (console.log(error instanceof Error, error.message.replaceAll("\\n", " ")), process.exit(0)));
       setTimeout(() => { ${act} }, 0);`,
     );
     expect((await start(script)).said).toMatch(/^true a non-Error value was thrown.*late.*7/);

@@ -1,6 +1,6 @@
 /** How a name is asked for: whole names of Kubernetes with one question, and everybody else's as they stand. */
 import { expect, test } from "vitest";
-import { nameSettingsOf, queryNameFor } from "../../../src/platform/host/network/dns-query-name.js";
+import { nameSettingsOf, queryNameFor } from "../../../src/platform/host/network/dns-search-domain-bypass.js";
 
 const POD = nameSettingsOf({
   resolvConf: `nameserver 10.96.0.10

@@ -1,6 +1,6 @@
 import { MessageChannel, receiveMessageOnPort, type MessagePort } from "node:worker_threads";
 import { afterEach, expect, test, vi } from "vitest";
-import { NO_HANDLERS, type Carrier, type RawStream } from "../../../src/platform/world/rpc-carrier.js";
+import { NO_HANDLERS, type Carrier, type RawStream } from "../../../src/platform/world/rpc-transport-adapter.js";
 import { attachPort } from "../../../src/platform/host/rpc/message-port.js";
 
 const HEARTBEAT = new Uint8Array(50);

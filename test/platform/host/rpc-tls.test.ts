@@ -2,10 +2,10 @@
 import * as net from "node:net";
 import * as tls from "node:tls";
 import { afterEach, describe, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
-import type { RpcSecurity, Untrusted } from "../../../src/platform/host/rpc/security.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import type { RpcSecurity, Untrusted } from "../../../src/platform/host/rpc/mutual-tls-authentication.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
-import type { TlsMaterial } from "../../../src/platform/world/tls.js";
+import type { TlsMaterial } from "../../../src/platform/world/tls-option-types.js";
 import { describeRpc } from "../conformance/rpc.js";
 import { Authority, type Identity, type Wanted } from "../../protocol/security/certificates.js";
 import { hostMaking } from "./making.js";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { MessageChannel } from "node:worker_threads";
-import type { Carrier } from "../../../src/platform/world/rpc-carrier.js";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
+import type { Carrier } from "../../../src/platform/world/rpc-transport-adapter.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
 import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
 import { describeRpc, type RpcMaking } from "../conformance/rpc.js";
 import { hostMaking } from "./making.js";

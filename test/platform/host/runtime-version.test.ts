@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { RECOMMENDED, releaseToUse } from "../../../src/platform/host/process/runtime-version.js";
+import { RECOMMENDED, releaseToUse } from "../../../src/platform/host/process/vulnerable-nodejs-versions.js";
 
 const REPOSITORY = join(__dirname, "../../..");
 

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import * as path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { quitAddress } from "../../../src/platform/host/process/sidecar.js";
+import { quitAddress } from "../../../src/platform/host/process/mesh-sidecar-shutdown.js";
 import { buildHost } from "./built.js";
 
 test("only an address on this machine is asked", () => {
@@ -30,7 +30,7 @@ afterAll(() => built.remove());
 const ended = path.join(built.folder, "ended");
 const command = built.script(
   "command.js",
-  `const { runWithSidecar } = require("./host/process/sidecar.js");
+  `const { runWithSidecar } = require("./host/process/mesh-sidecar-shutdown.js");
   runWithSidecar() ?? (require("fs").writeFileSync(${JSON.stringify(ended)}, ""), console.log(process.argv[2]), process.exit(3));`,
 );
 

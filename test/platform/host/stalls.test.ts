@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { LoopTime } from "../../../src/platform/host/process/loop-time.js";
-import { stallCause } from "../../../src/platform/host/process/stall-cause.js";
+import { LoopTime } from "../../../src/platform/host/process/event-loop-stall-time.js";
+import { stallCause } from "../../../src/platform/host/process/event-loop-stall-cause.js";
 import { PendingCalls } from "../../../src/platform/world/disk.js";
 
 const IDLE = { stalledMs: 1_000, cpuMs: 0, runQueueMs: 0, gcMs: 0, diskMs: 0, work: null };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PoolGate, threadsForDisks, type PoolWork } from "../../../src/platform/host/threads/thread-pool.js";
+import { PoolGate, threadsForDisks, type PoolWork } from "../../../src/platform/host/threads/libuv-pool-limiter.js";
 
 async function run(gate: PoolGate, kind: PoolWork, work: () => Promise<void>): Promise<void> {
   await new Promise<void>((begin) => gate.enter(kind, begin));

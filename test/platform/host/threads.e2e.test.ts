@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
+import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
 import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
-import { poolThreads } from "../../../src/platform/host/threads/offload.js";
+import { poolThreads } from "../../../src/platform/host/threads/worker-job-pool.js";
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { later } from "../conformance/making.js";
@@ -96,8 +96,8 @@ test("a job that takes its thread down is rejected, and the next one gets anothe
 describe("a role in a thread", () => {
   const ROLE = `
     const { threadSide } = require("./host/threads/thread.js");
-    const { makeWorld } = require("./host/world.js");
-    const { RpcHub } = require("./host/rpc/hub.js");
+    const { makeWorld } = require("./host/create-real-world.js");
+    const { RpcHub } = require("./host/rpc/stream-router.js");
     const { openLog } = require("./host/logging/logger.js");
     (async () => {
       const side = threadSide();
@@ -280,7 +280,7 @@ test.each(["an argument", "NODE_OPTIONS"])("--max-old-space-size in %s does not 
     "limits.cjs",
     `(async () => {
       const { startThread } = require("./host/threads/thread.js");
-      const { makeOffload } = require("./host/threads/offload.js");
+      const { makeOffload } = require("./host/threads/worker-job-pool.js");
       const life = { keep() {}, living: (work) => work() };
       const worker = makeOffload(life, { module: __dirname + "/limit-job.cjs" }).worker({ heapMaxMb: 80 });
       const limits = [Buffer.from(await worker.run("limit", new Uint8Array(1), {})).toString()];

@@ -1,5 +1,5 @@
 /** Mutual TLS with one certificate for all nodes. */
-import type { RpcSecurity } from "../../../src/platform/host/rpc/security.js";
+import type { RpcSecurity } from "../../../src/platform/host/rpc/mutual-tls-authentication.js";
 import { Authority } from "../../protocol/security/certificates.js";
 
 export function tlsOfNodes(): RpcSecurity {

@@ -5,10 +5,10 @@ import * as net from "node:net";
 import { setImmediate } from "node:timers/promises";
 import * as tls from "node:tls";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { shareTlsReads } from "../../../src/platform/host/network/tls-reads.js";
-import type { HostWorld } from "../../../src/platform/host/world.js";
+import { shareTlsReads } from "../../../src/platform/host/network/tls-shared-read-buffer.js";
+import type { HostWorld } from "../../../src/platform/host/create-real-world.js";
 import type { Connection } from "../../../src/platform/world/network.js";
-import type { TlsServerOptions } from "../../../src/platform/world/tls.js";
+import type { TlsServerOptions } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { hostMaking, type HostMaking } from "./making.js";
 

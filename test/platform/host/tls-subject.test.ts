@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { nameText } from "../../../src/platform/host/tls/subject.js";
+import { nameText } from "../../../src/platform/host/tls/certificate-subject-names.js";
 
 /** What `X500Principal.getName()` of Java 17 makes of a name in DER: all kinds of text, of types and of characters that mean something, alone and drawn at random. */
 const LINES = gunzipSync(readFileSync(join(__dirname, "../../fixtures/java-names.ndjson.gz")))

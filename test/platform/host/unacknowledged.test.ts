@@ -3,7 +3,7 @@ import { once } from "node:events";
 import * as net from "node:net";
 import * as tls from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { unacknowledgedBytes } from "../../../src/platform/host/network/unacknowledged.js";
+import { unacknowledgedBytes } from "../../../src/platform/host/network/unacknowledged-tcp-bytes.js";
 import { Authority } from "../../protocol/security/certificates.js";
 
 /** More than the kernel buffers on both sides. */

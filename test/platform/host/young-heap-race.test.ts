@@ -1,6 +1,6 @@
 import * as v8 from "node:v8";
 import { expect, test, vi } from "vitest";
-import { keepYoungHeapSmall } from "../../../src/platform/host/process/young-heap.js";
+import { keepYoungHeapSmall } from "../../../src/platform/host/process/shrink-young-generation.js";
 
 const checks = vi.hoisted((): (() => void)[] => []);
 vi.mock("../../../src/platform/host/real-timers.js", () => ({

@@ -11,7 +11,7 @@ afterAll(() => built.remove());
 
 /** Ends once the space is small, which takes V8 alone minutes. */
 const SCRIPT = `
-const { keepYoungHeapSmall, youngBytes } = require("./host/process/young-heap.js");
+const { keepYoungHeapSmall, youngBytes } = require("./host/process/shrink-young-generation.js");
 const LARGE = 4 * 1024 * 1024;
 let kept = [];
 for (let i = 0; i < 3_000_000; i++) kept[i % 100_000] = { i };

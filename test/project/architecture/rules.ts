@@ -199,10 +199,10 @@ const SPEAKS_KAFKA = [
   "src/broker/server/",
   "src/broker/replication/follower/fetch-messages.ts",
   "src/broker/replication/follower/replica-client.ts",
-  "src/node/probe-listener.ts", // a client of other brokers
+  "src/node/identify-advertised-server.ts", // a client of other brokers
   // Tools talk through client/admin, except where they move raw batches.
   "src/tools/perf/",
-  "src/tools/copy/requests.ts",
+  "src/tools/copy/fetch-and-append-requests.ts",
   "src/tools/records/",
   "src/tools/console-views/records/",
   "src/tools/takeover/kraft/metadata-record.ts", // the records of Kafka's own metadata
@@ -382,7 +382,7 @@ const GLOBALS = new Set([
   "Function",
 ]);
 /** The one file that compiles code: it is made of declarations alone, and is given by name whatever it uses. */
-const MAKES_CODE = "src/protocol/wire/generated-code.ts";
+const MAKES_CODE = "src/protocol/wire/codegen-source-builder.ts";
 const NOT_IN_PAGE = /^(eval|Function|process|global|setImmediate|clearImmediate)$/;
 const LOCALE = /^(toLocale\w+|localeCompare)$/;
 
@@ -418,12 +418,15 @@ const BUILT_IN_CLASS =
 /** `instanceof` on a built-in class is false for a value of another context, as under Jest. */
 export function checkInstanceOf(sources: readonly Source[]): string[] {
   return sources
-    .filter((file) => file.path !== "src/platform/base/cross-realm.ts" && !isPage(file.path))
+    .filter((file) => file.path !== "src/platform/base/cross-realm-type-checks.ts" && !isPage(file.path))
     .flatMap((file) =>
       globalsUsed(file, { has: (name) => BUILT_IN_CLASS.test(name) })
         .filter(({ node }) => ts.isBinaryExpression(node.parent) && node.parent.right === node)
         .filter(({ node }) => node.parent.getChildAt(1).kind === ts.SyntaxKind.InstanceOfKeyword)
-        .map(({ name, node }) => `${file.path}:${lineOf(file, node)} uses instanceof ${name}: see base/cross-realm.ts`),
+        .map(
+          ({ name, node }) =>
+            `${file.path}:${lineOf(file, node)} uses instanceof ${name}: see base/cross-realm-type-checks.ts`,
+        ),
     );
 }
 

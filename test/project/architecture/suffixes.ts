@@ -15,7 +15,7 @@ export const STARTERS = [
   {
     starts: "a process",
     suffixes: ["e2e", "cluster"],
-    modules: ["node:child_process", "src/testing/lab/real-zookeeper.ts"],
+    modules: ["node:child_process", "src/testing/lab/apache-zookeeper-launcher.ts"],
   },
   {
     starts: "a real cluster",
@@ -24,9 +24,9 @@ export const STARTERS = [
       "src/index.ts",
       "src/testing.ts",
       "src/testcontainers.ts",
-      "src/node/cluster.ts",
+      "src/node/in-process-cluster.ts",
       "src/testing/kit/test-cluster.ts",
-      "src/testing/kit/control/session.ts",
+      "src/testing/kit/control/fault-and-snapshot-registry.ts",
     ],
   },
   {

@@ -14,9 +14,9 @@ import {
   stampBase,
   stampAttributes,
 } from "../../../src/protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../../src/protocol/records/builder.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { eachRecord, readRecords, RecordCursor, RecordFault } from "../../../src/protocol/records/record.js";
+import { buildBatch, type NewRecord } from "../../../src/protocol/records/batch-builder.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
+import { eachRecord, readRecords, RecordCursor, RecordFault } from "../../../src/protocol/records/record-reader.js";
 
 beforeAll(initCodecs);
 

@@ -1,24 +1,24 @@
 /** What compressed batches may cost the event loop and the node's memory. */
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
-import { commonJobs } from "../../../src/node/common-jobs.js";
-import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { commonJobs } from "../../../src/node/shared-worker-thread-jobs.js";
+import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadParameters } from "../../../src/platform/world/world.js";
+import type { OffloadParameters } from "../../../src/platform/world/side-effects-interface.js";
 import { type CodecName, HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
+import { assembleBatch, buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import {
   CodecError,
   compress,
   decompress,
   initCodecs,
   withDecompressed,
-} from "../../../src/protocol/records/codecs.js";
+} from "../../../src/protocol/records/compression-codecs.js";
 import { findTimestamp } from "../../../src/protocol/records/find-timestamp.js";
-import { RecordCursor } from "../../../src/protocol/records/record.js";
-import { validateCopied } from "../../../src/protocol/records/validate-copied-batches.js";
-import { requestValidator } from "../../../src/protocol/records/validate-job.js";
-import { OFFLOAD_FROM_BYTES, type ProduceRules } from "../../../src/protocol/records/validate.js";
+import { RecordCursor } from "../../../src/protocol/records/record-reader.js";
+import { validateCopied } from "../../../src/protocol/records/validate-mirrored-batches.js";
+import { requestValidator } from "../../../src/protocol/records/validation-worker-job.js";
+import { OFFLOAD_FROM_BYTES, type ProduceRules } from "../../../src/protocol/records/validate-produced-batch.js";
 
 beforeAll(initCodecs);
 

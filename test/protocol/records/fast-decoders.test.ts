@@ -1,11 +1,16 @@
 /** The decoders that reuse their memory, compared with the general ones. KONTIKI_DECODER_CASES runs more cases. */
 import * as zlib from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
-import { withSystemLibrary } from "../../../src/platform/host/system-library.js";
+import { withSystemLibrary } from "../../../src/platform/host/libc-loader.js";
 import { zstdDecoder } from "../../../src/platform/host/zstd-decoder.js";
-import type { ZstdDecoder } from "../../../src/platform/world/world.js";
+import type { ZstdDecoder } from "../../../src/platform/world/side-effects-interface.js";
 import { HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { CodecError, compress, initCodecs, withDecompressed } from "../../../src/protocol/records/codecs.js";
+import {
+  CodecError,
+  compress,
+  initCodecs,
+  withDecompressed,
+} from "../../../src/protocol/records/compression-codecs.js";
 import { encodeBlock } from "../../../src/protocol/records/lz4-block.js";
 import { lz4Decompress, plainLz4 } from "../../../src/protocol/records/lz4.js";
 import { plainSnappy, snappyDecompress } from "../../../src/protocol/records/snappy.js";

@@ -1,11 +1,11 @@
 /** Batches that Kafka made: we read what it wrote, and write the same bytes where nothing is compressed. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { toHex } from "../../../src/platform/base/bytes.js";
-import type { Input } from "../../../src/protocol/wire/schema.js";
+import type { Input } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { isIntact, readBatchHeader, splitBatches, stampAttributes } from "../../../src/protocol/records/batch.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { readControlRecord } from "../../../src/protocol/records/control.js";
-import { readRecords } from "../../../src/protocol/records/record.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
+import { readControlRecord } from "../../../src/protocol/records/control-records.js";
+import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { goldenLines } from "../../golden.js";
 import { LeaderChangeMessage } from "../wire/unread-records.js";
 import { controlBatch, endMarker } from "./control-batches.js";

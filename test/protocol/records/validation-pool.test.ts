@@ -1,18 +1,22 @@
 import { createHash } from "node:crypto";
 import { beforeAll, expect, test, vi } from "vitest";
 import { quotaCores } from "../../../src/platform/host/process/cpu-quota.js";
-import { spareThreads } from "../../../src/platform/host/threads/offload.js";
+import { spareThreads } from "../../../src/platform/host/threads/worker-job-pool.js";
 import { zstdDecoder } from "../../../src/platform/host/zstd-decoder.js";
-import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { TurnPass } from "../../../src/platform/world/event-loop-pass.js";
+import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
+import { TurnPass } from "../../../src/platform/world/end-of-tick-batching.js";
 import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadParameters, OwnWorker } from "../../../src/platform/world/world.js";
+import type { OffloadParameters, OwnWorker } from "../../../src/platform/world/side-effects-interface.js";
 import type { CodecName } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { validateGroupJob } from "../../../src/protocol/records/validate-batch-group.js";
-import { requestValidator, validateJob } from "../../../src/protocol/records/validate-job.js";
-import { type ProduceRules, type Validated, validateProduce } from "../../../src/protocol/records/validate.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
+import { validateGroupJob } from "../../../src/protocol/records/multi-batch-validation-job.js";
+import { requestValidator, validateJob } from "../../../src/protocol/records/validation-worker-job.js";
+import {
+  type ProduceRules,
+  type Validated,
+  validateProduce,
+} from "../../../src/protocol/records/validate-produced-batch.js";
 import {
   BATCH_MIN_BYTES,
   GROUP_MAX_BYTES,

@@ -2,9 +2,9 @@
 import avsc from "avsc";
 import protobufjs from "protobufjs";
 import { expect, test } from "vitest";
-import { AVRO } from "../../../src/protocol/schemas/avro/avro.js";
-import { type RecordCodec, SchemaError } from "../../../src/protocol/schemas/format.js";
-import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/protobuf.js";
+import { AVRO } from "../../../src/protocol/schemas/avro/schema-format-adapter.js";
+import { type RecordCodec, SchemaError } from "../../../src/protocol/schemas/schema-format-interface.js";
+import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
 import { type Draw, drawsFrom } from "../../draws.js";
 import { field, fixed, parse as parseAvro, record } from "./avro/schemas.js";
 import { parse as parseProtobuf, proto3 } from "./protobuf/schemas.js";

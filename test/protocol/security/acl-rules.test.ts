@@ -11,7 +11,7 @@ import {
   type Resource,
   resourceText,
 } from "../../../src/protocol/security/acl/acl.js";
-import type { Operation, AclOperation } from "../../../src/protocol/security/acl/operation.js";
+import type { Operation, AclOperation } from "../../../src/protocol/security/acl/operation-and-resource-codes.js";
 import { AclIndex, type AclRequest } from "../../../src/protocol/security/acl/acl-index.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import { readSuperUsers } from "../../../src/protocol/security/principal.js";

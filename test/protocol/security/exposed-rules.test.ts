@@ -1,6 +1,6 @@
 /** Which settings leave rules of access to whoever reaches the controllers. */
 import { expect, test } from "vitest";
-import { exposureOf } from "../../../src/protocol/security/exposed-controllers.js";
+import { exposureOf } from "../../../src/protocol/security/unauthenticated-controller-check.js";
 
 const GUARDED = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

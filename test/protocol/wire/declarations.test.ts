@@ -1,21 +1,21 @@
 /** Our declarations say what Kafka's say: fields, order, types, versions, nulls, defaults, tags, and what may be dropped. */
 import { describe, expect, test } from "vitest";
-import { ADVERTISED, APIS } from "../../../src/protocol/wire/apis.js";
-import { OWN_TAGS, type AnyField, type Fields } from "../../../src/protocol/wire/field.js";
+import { ADVERTISED, APIS } from "../../../src/protocol/wire/supported-apis.js";
+import { OWN_TAGS, type AnyField, type Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../../src/protocol/wire/internal/consumer-protocol.js";
-import * as consumerGroup from "../../../src/protocol/wire/internal/consumer-group.js";
+import * as consumerGroup from "../../../src/protocol/wire/internal/consumer-group-records.js";
 import * as control from "../../../src/protocol/wire/internal/control-records.js";
-import { GroupMetadataKey, GroupMetadataValue } from "../../../src/protocol/wire/internal/group-metadata.js";
-import { OffsetCommitKey, OffsetCommitValue } from "../../../src/protocol/wire/internal/offset-commit.js";
+import { GroupMetadataKey, GroupMetadataValue } from "../../../src/protocol/wire/internal/classic-group-records.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../../src/protocol/wire/internal/offset-commit-records.js";
 import { ProducerSnapshot } from "../../../src/protocol/wire/internal/producer-snapshot.js";
-import * as shareGroup from "../../../src/protocol/wire/internal/share-group.js";
-import * as shareState from "../../../src/protocol/wire/internal/share-state.js";
-import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group.js";
+import * as shareGroup from "../../../src/protocol/wire/internal/share-group-records.js";
+import * as shareState from "../../../src/protocol/wire/internal/share-state-records.js";
+import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group-records.js";
 import { TransactionLogKey, TransactionLogValue } from "../../../src/protocol/wire/internal/transaction-log.js";
-import { NO_UUID } from "../../../src/platform/base/ids.js";
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { goldenJson, kafkaDeclarations } from "../../golden.js";
 import * as kraft from "../../../src/protocol/wire/internal/kraft-metadata.js";
 import * as unread from "./unread-records.js";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import {
   decodeRequestHeader,
   decodeResponse,
@@ -12,7 +12,7 @@ import {
   isFlexible,
 } from "../../../src/protocol/wire/frame.js";
 import { HeartbeatRequest } from "../../../src/protocol/wire/messages/12-heartbeat.js";
-import { ProtocolError } from "../../../src/protocol/wire/schema.js";
+import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { goldenJson, goldenLines } from "../../golden.js";
 import { anyMessage, decoded, hex, input, plain, type Json } from "./vectors.js";
 

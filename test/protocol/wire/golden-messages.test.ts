@@ -1,6 +1,6 @@
 /** Requests and responses, byte for byte as Apache Kafka 4.3.1 writes them: every advertised API, every version. */
 import { describe, expect, test } from "vitest";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { goldenLines, goldenList } from "../../golden.js";
 import { anyMessage, decoded, hex, input, plain, type Json } from "./vectors.js";
 

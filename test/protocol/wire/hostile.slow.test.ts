@@ -1,13 +1,13 @@
 /** Bytes that are wrong: cut, bent, or claiming more than they bring. They end in a ProtocolError or a value, and cost no more than they are. */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { NO_UUID } from "../../../src/platform/base/ids.js";
-import { APIS } from "../../../src/protocol/wire/apis.js";
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { decodeRequestHeader, FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { ApiVersionsRequest } from "../../../src/protocol/wire/messages/18-api-versions.js";
 import { MetadataRequest } from "../../../src/protocol/wire/messages/03-metadata.js";
 import { ELEMENTS_MAX, Reader } from "../../../src/protocol/wire/reader.js";
-import { ProtocolError } from "../../../src/protocol/wire/schema.js";
+import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { goldenLines, goldenList } from "../../golden.js";
 import { anyMessage, type AnyMessage } from "./vectors.js";
 

@@ -5,10 +5,10 @@ import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../../src/protocol/wire/internal/consumer-protocol.js";
-import * as consumerGroup from "../../../src/protocol/wire/internal/consumer-group.js";
+import * as consumerGroup from "../../../src/protocol/wire/internal/consumer-group-records.js";
 import * as control from "../../../src/protocol/wire/internal/control-records.js";
-import { GroupMetadataKey, GroupMetadataValue } from "../../../src/protocol/wire/internal/group-metadata.js";
-import { OffsetCommitKey, OffsetCommitValue } from "../../../src/protocol/wire/internal/offset-commit.js";
+import { GroupMetadataKey, GroupMetadataValue } from "../../../src/protocol/wire/internal/classic-group-records.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../../src/protocol/wire/internal/offset-commit-records.js";
 import {
   CONSUMER_GROUP_KEYS,
   decodeKey,
@@ -25,11 +25,11 @@ import {
   TRANSACTION_LOG_KEY,
 } from "../../../src/protocol/wire/internal/version-prefix.js";
 import { ProducerSnapshot } from "../../../src/protocol/wire/internal/producer-snapshot.js";
-import * as shareGroup from "../../../src/protocol/wire/internal/share-group.js";
-import * as shareState from "../../../src/protocol/wire/internal/share-state.js";
-import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group.js";
+import * as shareGroup from "../../../src/protocol/wire/internal/share-group-records.js";
+import * as shareState from "../../../src/protocol/wire/internal/share-state-records.js";
+import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group-records.js";
 import { TransactionLogKey, TransactionLogValue } from "../../../src/protocol/wire/internal/transaction-log.js";
-import { ProtocolError } from "../../../src/protocol/wire/schema.js";
+import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { goldenLines } from "../../golden.js";
 import * as kraft from "../../../src/protocol/wire/internal/kraft-metadata.js";
 import * as unread from "./unread-records.js";

@@ -1,9 +1,20 @@
 /** Varints, hashes and uuids: what Kafka computes, we compute. */
 import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
-import { uuid, uuidFromBytes, uuidToBytes } from "../../../src/platform/base/ids.js";
-import { coordinatorPartition, javaHash, murmur2, partitionOfKey } from "../../../src/protocol/wire/hashes.js";
-import { joined, ProtocolError, Reader, UnsupportedError, Writer } from "../../../src/protocol/wire/schema.js";
+import { uuid, uuidFromBytes, uuidToBytes } from "../../../src/platform/base/branded-id-types.js";
+import {
+  coordinatorPartition,
+  javaHash,
+  murmur2,
+  partitionOfKey,
+} from "../../../src/protocol/wire/partitioning-hashes.js";
+import {
+  joined,
+  ProtocolError,
+  Reader,
+  UnsupportedError,
+  Writer,
+} from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { goldenJson, goldenLines } from "../../golden.js";
 import { hex } from "./vectors.js";
 

@@ -1,5 +1,15 @@
 /** Records that Kafka writes and no build of ours reads: with them the codec is compared on more of its bytes. */
-import { array, data, int16, int32, int64, since, string, struct, uuid } from "../../../src/protocol/wire/schema.js";
+import {
+  array,
+  data,
+  int16,
+  int32,
+  int64,
+  since,
+  string,
+  struct,
+  uuid,
+} from "../../../src/protocol/wire/message-declaration-dsl.js";
 
 export const ConsumerGroupPartitionMetadataValue = data(
   { versions: [0, 0], flexibleSince: 0 },

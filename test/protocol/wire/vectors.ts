@@ -1,8 +1,8 @@
 /** Kafka's vectors as values of ours: JSON as its converter prints it, turned into what a decoder returns or an encoder takes, by the declaration. */
 import { expect } from "vitest";
-import type { AnyField, Fields } from "../../../src/protocol/wire/field.js";
-import type { Message } from "../../../src/protocol/wire/schema.js";
-import { uuid } from "../../../src/platform/base/ids.js";
+import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 
 export type Json = { readonly [name: string]: unknown };
 export type AnyMessage = Message<unknown, unknown>;

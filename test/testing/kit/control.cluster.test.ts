@@ -4,12 +4,12 @@ import * as http from "node:http";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { BODY_MAX_BYTES } from "../../../src/platform/host/http/local.js";
-import type { HttpServer } from "../../../src/platform/host/http/http.js";
-import { serveControl } from "../../../src/testing/kit/control/control.js";
-import { type RemoteCluster, remoteCluster } from "../../../src/testing/kit/control/remote.js";
-import { ROUTES } from "../../../src/testing/kit/control/routes.js";
-import { FAULTS_MAX, Session, SNAPSHOTS_MAX } from "../../../src/testing/kit/control/session.js";
+import { BODY_MAX_BYTES } from "../../../src/platform/host/http/loopback-json-api.js";
+import type { HttpServer } from "../../../src/platform/host/http/metrics-health-server.js";
+import { serveControl } from "../../../src/testing/kit/control/http-api-server.js";
+import { type RemoteCluster, remoteCluster } from "../../../src/testing/kit/control/http-api-client.js";
+import { ROUTES } from "../../../src/testing/kit/control/http-api-routes.js";
+import { FAULTS_MAX, Session, SNAPSHOTS_MAX } from "../../../src/testing/kit/control/fault-and-snapshot-registry.js";
 
 const DAY_MS = 86_400_000;
 const REFUSED = { api: "Produce", topic: "orders", error: "NOT_ENOUGH_REPLICAS" };

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { VERSION } from "../../../src/client/connection/version.js";
 import { startTestCluster } from "../../../src/testing.js";
-import { writeFramed } from "../../../src/protocol/schemas/framing.js";
+import { writeFramed } from "../../../src/protocol/schemas/schema-id-framing.js";
 import { ask, refused, register, subjectsOf } from "../../node/registry-calls.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { copied } from "../../tools/copy/stage.js";

@@ -1,24 +1,35 @@
 /** How a comparison is made fair, and what it makes of moments that different processes tell. */
 import { describe, expect, test } from "vitest";
-import { compareOptions } from "../../../src/cli/command-runners/compare-options.js";
+import { compareOptions } from "../../../src/cli/command-runners/benchmark-comparison-options.js";
 import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
-import { configurations, nameOf, PROFILES, withoutOneThing } from "../../../src/testing/lab/compare/configurations.js";
+import {
+  configurations,
+  nameOf,
+  PROFILES,
+  withoutOneThing,
+} from "../../../src/testing/lab/compare/benchmarked-configurations.js";
 import { betweenNodes, fromService, wholeMachine } from "../../../src/testing/lab/compare/network-partitions.js";
 import { FAULTS } from "../../../src/testing/lab/compare/experiments/fault-list.js";
-import { faultMs } from "../../../src/testing/lab/compare/experiments/faults.js";
-import { readEvent } from "../../../src/testing/lab/compare/events.js";
+import { faultMs } from "../../../src/testing/lab/compare/experiments/fault-impact.js";
+import { readEvent } from "../../../src/testing/lab/compare/parse-node-log-events.js";
 import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/failover-phases.js";
-import { isSteady, planned, timeLeftMs, turns, unsteady } from "../../../src/testing/lab/compare/plan.js";
+import {
+  isSteady,
+  planned,
+  timeLeftMs,
+  turns,
+  unsteady,
+} from "../../../src/testing/lab/compare/experiment-schedule.js";
 import {
   courseOf,
   firstByAnother,
   longestGapMs,
   missing,
 } from "../../../src/testing/lab/compare/probe/outages-and-loss.js";
-import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/lab/compare/results.js";
-import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
+import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/lab/compare/benchmark-result-types.js";
+import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-fault-outcome.js";
 import { readSettings } from "../../../src/node/settings.js";
-import { trafficIn } from "../../../src/platform/host/network/process-sockets.js";
+import { trafficIn } from "../../../src/platform/host/network/process-tcp-stats.js";
 import type { BrokerNumberName } from "../../../src/controller/metadata/broker-settings.js";
 
 describe("who is measured when", () => {

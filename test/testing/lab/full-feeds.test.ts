@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { serveFeed } from "../../../src/controller/quorum/metadata-feed-server.js";
 import { MetadataMachine } from "../../../src/controller/quorum/metadata-state-machine.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
-import { FEED } from "../../../src/controller/coordination/wire.js";
+import { FEED } from "../../../src/controller/coordination/broker-controller-messages.js";
 import { FullMetadataPush } from "../../../src/testing/lab/nodes/full-metadata-push.js";
-import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
-import type { FeedMessage } from "../../../src/controller/metadata/publisher.js";
+import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import type { FeedMessage } from "../../../src/controller/metadata/stream-to-brokers.js";
 import { encodeBatch } from "../../../src/controller/metadata/records.js";
 import { TestNet } from "../../controller/quorum/world.js";
 

@@ -1,8 +1,8 @@
 /** Metadata nodes under a coordinator in memory, in simulated time. */
 import { afterEach, expect, test } from "vitest";
-import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { Settings } from "../../../src/node/settings.js";
-import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-node.js";
+import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-only-broker.js";
 import { PROBE } from "../../../src/testing/lab/nodes/metadata-apply-times.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 import { MemoryController } from "../../controller/coordination/memory-controller.js";

@@ -2,11 +2,11 @@
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { once } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { processAtPort } from "../../../src/platform/host/network/process-sockets.js";
+import { processAtPort } from "../../../src/platform/host/network/process-tcp-stats.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import { Brokers } from "../../../src/testing/lab/compare/probe/leader-search.js";
-import { ProbeWriter } from "../../../src/testing/lab/compare/probe/writer.js";
+import { ProbeWriter } from "../../../src/testing/lab/compare/probe/single-partition-producer.js";
 import { answering, fakeBroker } from "../../cli/fake-broker.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 

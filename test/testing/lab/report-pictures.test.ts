@@ -1,10 +1,10 @@
 /** The report draws a failover from what nodes have reported, and results without that still make a report. */
 import { expect, test } from "vitest";
-import { recordedFailover } from "../../../src/testing/lab/compare/experiments/capture-failover.js";
-import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
+import { recordedFailover } from "../../../src/testing/lab/compare/experiments/capture-failover-snapshots.js";
+import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
-import type { Results } from "../../../src/testing/lab/compare/results.js";
-import type { Moment, Span } from "../../../src/protocol/reports/quorum.js";
+import type { Results } from "../../../src/testing/lab/compare/benchmark-result-types.js";
+import type { Moment, Span } from "../../../src/protocol/reports/quorum-view-types.js";
 import { sampleResults } from "./sample-results.js";
 
 const FAULT_MS = 1_700_000_000_000;

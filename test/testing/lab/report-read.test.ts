@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
+import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
 import { summaryTable } from "../../../src/testing/lab/compare/terminal-report.js";
 import { sampleResults } from "./sample-results.js";

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Measurement, Results } from "../../../src/testing/lab/compare/results.js";
-import { rowsOf, summarize, type Summary } from "../../../src/testing/lab/compare/summary.js";
-import { isClear } from "../../../src/testing/lab/compare/summary/gap-attribution.js";
-import { worstOutcome } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
+import type { Measurement, Results } from "../../../src/testing/lab/compare/benchmark-result-types.js";
+import { rowsOf, summarize, type Summary } from "../../../src/testing/lab/compare/summarize-measurements.js";
+import { isClear } from "../../../src/testing/lab/compare/summary/performance-gap-attribution.js";
+import { worstOutcome } from "../../../src/testing/lab/compare/summary/worst-fault-outcome.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import { sampleResults } from "./sample-results.js";
 

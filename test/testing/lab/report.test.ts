@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { apart } from "../../../src/testing/lab/compare/report/drawing.js";
-import { markup } from "../../../src/testing/lab/compare/report/markup.js";
-import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
-import { segments } from "../../../src/testing/lab/compare/report/phases-plot.js";
+import { apart } from "../../../src/testing/lab/compare/report/plot-helpers.js";
+import { markup } from "../../../src/testing/lab/compare/report/html-template-tag.js";
+import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
+import { segments } from "../../../src/testing/lab/compare/report/failover-phases-plot.js";
 import { linear, logarithmic } from "../../../src/console/drawings/scale.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
-import { ARMS, type Results } from "../../../src/testing/lab/compare/results.js";
-import { summarize } from "../../../src/testing/lab/compare/summary.js";
+import { ARMS, type Results } from "../../../src/testing/lab/compare/benchmark-result-types.js";
+import { summarize } from "../../../src/testing/lab/compare/summarize-measurements.js";
 import { summaryTable } from "../../../src/testing/lab/compare/terminal-report.js";
 import { sampleResults } from "./sample-results.js";
 

@@ -9,7 +9,7 @@ import {
   PHASES,
   type Results,
   type Timeline,
-} from "../../../src/testing/lab/compare/results.js";
+} from "../../../src/testing/lab/compare/benchmark-result-types.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 
 export interface SampleOptions {

@@ -1,6 +1,6 @@
 /** The production roles, unchanged, on simulated machines: they found a cluster, and come back from losses of power. */
 import { expect, test } from "vitest";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
 

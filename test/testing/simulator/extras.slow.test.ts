@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { valueOf } from "../../../src/testing/simulator/oracle/history.js";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { valueOf } from "../../../src/testing/simulator/oracle/client-operation-history.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
-import { readPlan } from "../../../src/testing/simulator/plan/read.js";
+import { readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import { payload } from "../../../src/testing/simulator/workload/payload.js";
 import { acknowledgementBatches, acquiredIn } from "../../../src/testing/simulator/workload/share-session.js";

@@ -1,10 +1,10 @@
 /** How the faults of a plan begin, end and are counted, on machines whose nodes never start. */
 import { expect, test } from "vitest";
-import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
-import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-schedule.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/survivable-corruption-limit.js";
+import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-plan-executor.js";
 import { ActiveFaults } from "../../../src/testing/simulator/faults/active-faults.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
-import type { FaultPlan } from "../../../src/testing/simulator/plan/plan.js";
+import type { FaultPlan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { Stage } from "./invariants/staging.js";
 
 function dealt(...faults: readonly FaultPlan[]) {

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
-import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 
 const kept = (name: string) => JSON.parse(readFileSync(join(__dirname, "plans", `${name}.json`), "utf8")) as Plan;

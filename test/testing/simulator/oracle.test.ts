@@ -11,11 +11,11 @@ import {
   valueOf,
   type Write,
   type Writer,
-} from "../../../src/testing/simulator/oracle/history.js";
-import type { Partition } from "../../../src/testing/simulator/oracle/operation.js";
-import { Oracle, RULES } from "../../../src/testing/simulator/oracle/oracle.js";
+} from "../../../src/testing/simulator/oracle/client-operation-history.js";
+import type { Partition } from "../../../src/testing/simulator/oracle/client-operation-types.js";
+import { Oracle, RULES } from "../../../src/testing/simulator/oracle/client-history-checker.js";
 import { outcomeOf, outcomeOfAll } from "../../../src/testing/simulator/oracle/error-outcomes.js";
-import type { Allowances } from "../../../src/testing/simulator/oracle/rule.js";
+import type { Allowances } from "../../../src/testing/simulator/oracle/rule-interface.js";
 import type {
   Acknowledgement,
   DeadLetter,

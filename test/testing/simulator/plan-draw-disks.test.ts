@@ -1,7 +1,7 @@
 /** What a swarm does to disks without being asked by name. */
 import { expect, test } from "vitest";
 import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
-import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
+import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../../../src/testing/simulator/faults/injector-registry.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 
 const plans = Array.from({ length: 400 }, (_, i) => drawPlan(i + 1));

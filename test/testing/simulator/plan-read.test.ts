@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
-import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
-import { placeOfFault, readPlan } from "../../../src/testing/simulator/plan/read.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
+import { placeOfFault, readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
 
 const PLANS = join(__dirname, "plans");
 const plan = drawPlan("7", { nodes: 3, faults: ["kill"] });

@@ -1,7 +1,7 @@
 /** A roll over all nodes, as Kubernetes does one, under producers that ask for everything: nobody is told an error that a client does not mend by itself. */
 import { expect, test } from "vitest";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
-import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import type { Run } from "../../../src/testing/simulator/run-types.js";
 

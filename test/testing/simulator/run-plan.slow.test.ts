@@ -1,8 +1,8 @@
 /** A drawn plan, run whole: the same seed gives the same run whatever ran before it and whether lines are kept, and kills alone hurt nothing. */
 import { describe, expect, test } from "vitest";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
-import type { FaultPlan } from "../../../src/testing/simulator/plan/plan.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
+import type { FaultPlan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import type { RunResult } from "../../../src/testing/simulator/run-types.js";
 

@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { EXCUSES } from "../../../src/testing/simulator/invariant-excuses.js";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
-import { producedBytesPerSecond } from "../../../src/testing/simulator/plan/random-hardware.js";
+import { EXCUSES } from "../../../src/testing/simulator/invariant-exemptions.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
+import { producedBytesPerSecond } from "../../../src/testing/simulator/plan/random-slow-links.js";
 import { drawNarrowPlan, NARROW_PROFILES } from "../../../src/testing/simulator/plan/narrow-fault-profiles.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
-import { readPlan } from "../../../src/testing/simulator/plan/read.js";
+import { readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 
 test("drawn plans are valid, and their producers use less than half of the slowest link", () => {

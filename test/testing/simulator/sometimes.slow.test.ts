@@ -1,8 +1,8 @@
 /** Each point is noted where it is reached, and not by the same story without it. */
 import { beforeEach, expect, test } from "vitest";
-import { epoch, nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../src/controller/metadata/records.js";
-import { watchCoverage } from "../../../src/testing/simulator/coverage/detect-points.js";
+import { watchCoverage } from "../../../src/testing/simulator/coverage/detect-io-scenarios.js";
 import { data, id, members, Stage, TOPIC, VOTERS } from "./invariants/staging.js";
 
 const LOG = "/data/quorum/log/00000000000000000001.log";

@@ -1,17 +1,17 @@
 /** A recorded run is the run, and its recording tells what has happened. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { closeUp, electionsIn, roleHistoriesOf } from "../../../src/console/drawings/role-history.js";
-import { picturesOf } from "../../../src/console/drawings/quorum-state.js";
+import { picturesOf } from "../../../src/console/drawings/quorum-snapshot-helpers.js";
 import { stepsOf } from "../../../src/console/drawings/playback-steps.js";
-import { timeLine } from "../../../src/console/drawings/time-line.js";
-import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
+import { timeLine } from "../../../src/console/drawings/node-role-timeline.js";
+import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
-import { readPlan } from "../../../src/testing/simulator/plan/read.js";
-import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
+import { readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { type Parts, runPlan, type Watcher } from "../../../src/testing/simulator/run-plan.js";
 import type { RunResult } from "../../../src/testing/simulator/run-types.js";
-import { lessonPlan, requestTopics } from "../../../src/testing/simulator/watch/failover-lesson.js";
-import { Recorder } from "../../../src/testing/simulator/watch/recorder.js";
+import { lessonPlan, requestTopics } from "../../../src/testing/simulator/watch/failover-demo-plan.js";
+import { Recorder } from "../../../src/testing/simulator/watch/playback-frame-recorder.js";
 import type { Recording } from "../../../src/protocol/reports/simulation-recording.js";
 import { flawsOf } from "../../console/drawings/shapes.js";
 

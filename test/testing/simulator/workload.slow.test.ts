@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { FOREIGN, valueOf } from "../../../src/testing/simulator/oracle/history.js";
-import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { FOREIGN, valueOf } from "../../../src/testing/simulator/oracle/client-operation-history.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
-import { assigned, assignment, deal } from "../../../src/testing/simulator/workload/consumer-protocol.js";
+import { assigned, assignment, deal } from "../../../src/testing/simulator/workload/classic-assignment-protocol.js";
 import { readAll } from "../../../src/testing/simulator/workload/decode-fetched-records.js";
 import { payload, valueIn } from "../../../src/testing/simulator/workload/payload.js";
 import { Workload } from "../../../src/testing/simulator/workload/workload.js";

@@ -1,6 +1,6 @@
 /** What a backup reads and sends while the log changes, and the commands for a store. */
 import { expect, test } from "vitest";
-import { Pace } from "../../../src/tools/backup/concurrency.js";
+import { Pace } from "../../../src/tools/backup/concurrency-and-throttling.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { prune } from "../../../src/tools/backup/prune.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";

@@ -1,6 +1,6 @@
 /** Buckets with locks, versions, archives, and the files of other programs. */
 import { expect, test } from "vitest";
-import { Pace } from "../../../src/tools/backup/concurrency.js";
+import { Pace } from "../../../src/tools/backup/concurrency-and-throttling.js";
 import { readManifest, unreadableFiles } from "../../../src/tools/backup/catalog.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { prune } from "../../../src/tools/backup/prune.js";

@@ -9,9 +9,9 @@ import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js"
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { encodeManifest, manifestKey } from "../../../src/tools/backup/manifest.js";
 import { prune } from "../../../src/tools/backup/prune.js";
-import { commit } from "../../../src/tools/copy/groups.js";
+import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import * as own from "../../../src/protocol/wire/internal/backup.js";
+import * as own from "../../../src/protocol/wire/internal/backup-restore-apis.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { cluster, valuesOf } from "../../testing/kit/stage.js";

@@ -8,7 +8,7 @@ import { manifestKey } from "../../../src/tools/backup/manifest.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../../src/tools/backup/prune.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { readCatalog } from "../../../src/tools/backup/catalog.js";
-import { UNDER_PRESSURE } from "../../../src/tools/cluster/settings.js";
+import { UNDER_PRESSURE } from "../../../src/tools/cluster/fetch-broker-configs.js";
 import { alterTopic, createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { resetGroup } from "../../../src/tools/groups/reset.js";
 import type { TestCluster } from "../../../src/testing.js";

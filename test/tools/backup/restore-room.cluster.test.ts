@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { differences } from "../../../src/tools/backup/restore/verify-offsets.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
-import { quoted } from "../../../src/platform/format/shell.js";
+import { quoted } from "../../../src/platform/format/shell-quoting.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, producerOf, until, valuesOf } from "../../testing/kit/stage.js";
 import { bounds, cutAt, expectEqual } from "../copy/stage.js";

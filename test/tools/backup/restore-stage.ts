@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { expect, onTestFinished, vi } from "vitest";
-import { quoted } from "../../../src/platform/format/shell.js";
+import { quoted } from "../../../src/platform/format/shell-quoting.js";
 import { MachineDisk } from "../../../src/testing/sim-host/machine-disk.js";
 import type { TestCluster, TestClusterOptions } from "../../../src/testing.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";

@@ -2,7 +2,7 @@
 import { CompressionTypes } from "kafkajs";
 import { expect, test } from "vitest";
 import { readManifest } from "../../../src/tools/backup/catalog.js";
-import { moment, longDuration } from "../../../src/cli/options.js";
+import { moment, longDuration } from "../../../src/cli/option-value-parsers.js";
 import { client, cluster, consumerOf, producerOf, until, valuesOf } from "../../testing/kit/stage.js";
 import { bounds, expectEqual } from "../copy/stage.js";
 import { altered, backedUp, commitAt, emptyCluster, offsetsIn, restored, stage } from "./stage.js";

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
-import { formatOf } from "../../../src/protocol/schemas/formats.js";
-import { messagesOf } from "../../../src/protocol/wire/apis.js";
+import { formatOf } from "../../../src/protocol/schemas/schema-format-lookup.js";
+import { messagesOf } from "../../../src/protocol/wire/supported-apis.js";
 import type { TestCluster } from "../../../src/testing.js";
-import { takePoint } from "../../../src/tools/backup/consistent-point.js";
+import { takePoint } from "../../../src/tools/backup/consistent-offset-snapshot.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, producerOf } from "../../testing/kit/stage.js";
 import { bounds, copied, disguise } from "../copy/stage.js";

@@ -1,17 +1,17 @@
 /** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/commit-holds.js";
+import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/pause-commits-for-backup.js";
 import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/tools/access/quotas.js";
 import { filtersOf, rulesOf } from "../../../src/tools/access/acl-options.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
-import { configure } from "../../../src/tools/backup/restore/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { commit } from "../../../src/tools/copy/groups.js";
+import { configure } from "../../../src/tools/backup/restore/topic-admin-requests.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
 import { ClusterClient, withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
-import * as own from "../../../src/protocol/wire/internal/backup.js";
+import * as own from "../../../src/protocol/wire/internal/backup-restore-apis.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { client, cluster, producerOf, valuesOf } from "../../testing/kit/stage.js";
 import { emptyCluster, folderStore, logIn, silentLine } from "./stage.js";

@@ -1,7 +1,7 @@
 /** A support bundle of three nodes in simulated time, which fall ill one after the other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { collect } from "../../../src/tools/bundle/bundle.js";
-import { bundleText } from "../../../src/tools/bundle/text.js";
+import { bundleText } from "../../../src/tools/bundle/format-support-bundle.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 

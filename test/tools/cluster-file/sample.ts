@@ -1,5 +1,5 @@
 import type { ClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
-import { readSources } from "../../../src/tools/cluster-file/documents.js";
+import { readSources } from "../../../src/tools/cluster-file/parse-all-documents.js";
 
 export const SAMPLE = `# what is not named is left alone
 topics:

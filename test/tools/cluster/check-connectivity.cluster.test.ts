@@ -1,8 +1,8 @@
 /** `kontiki check`: connects to every broker's advertised address, and explains what is wrong and what to do. `--test`: tests the data path with a topic of its own. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { check, diagnose } from "../../../src/tools/cluster/check-connectivity.js";
-import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/single-broker-client.js";
 import { isLeftBehind, testCluster } from "../../../src/tools/cluster/smoke-test.js";
 import { createTopic, deleteTopic, listTopics } from "../../../src/tools/cluster/topics.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";

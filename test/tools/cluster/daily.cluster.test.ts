@@ -4,13 +4,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test,
 import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { createTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { applyFile } from "../../../src/tools/apply/apply.js";
 import { deleteIfExists } from "../../../src/tools/apply/confirm-topic-change.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { alterBrokers, alterBrokersAfterAsking, planBrokerChange } from "../../../src/tools/cluster/broker-alter.js";
-import { readBrokerSettings, showBrokerSettings } from "../../../src/tools/cluster/broker-config.js";
+import { readBrokerSettings, showBrokerSettings } from "../../../src/tools/cluster/broker-config-command.js";
 import {
   emptyAfterAsking,
   type EmptyChoice,
@@ -24,9 +24,9 @@ import {
   deleteTopic,
   describeTopic,
 } from "../../../src/tools/cluster/topics.js";
-import { addresses } from "../../../src/tools/common/input-values.js";
+import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import { explainGroup } from "../../../src/tools/explain/explain.js";
-import { describeGroup } from "../../../src/tools/groups/show.js";
+import { describeGroup } from "../../../src/tools/groups/list-and-describe.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
 import { groupsView, groupView } from "../../../src/tools/console-views/groups.js";
 import { clientWorld } from "../../broker/server/client.js";

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { portOf, withClient } from "../../broker/server/client.js";

@@ -1,10 +1,10 @@
 /** Stalled partitions, catch-ups and skewed leadership in `status`, `explain` and the console, in simulated time. */
 import { expect, onTestFinished, test } from "vitest";
 import { createTopics } from "../../../src/client/admin/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { leaderSkew } from "../../../src/tools/cluster/leader-skew.js";
-import type { CatchUp } from "../../../src/tools/cluster/replication.js";
+import type { CatchUp } from "../../../src/tools/cluster/replication-status.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { explainPartition } from "../../../src/tools/explain/explain.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";

@@ -1,6 +1,6 @@
 /** The console's changes: a preview changes nothing, and what is applied is what was previewed. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { lookUpGroup } from "../../../src/tools/groups/coordinator.js";
+import { lookUpGroup } from "../../../src/tools/groups/read-group-state.js";
 import { readPlan } from "../../../src/tools/groups/reset-plan.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 import { applyCreate, previewCreate } from "../../../src/tools/console-views/changes/create-topic.js";

@@ -1,17 +1,17 @@
 /** The live picture of the coordinator, from a cluster in simulated time. */
 import { afterEach, expect, test } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { quorumView } from "../../../src/tools/console-views/quorum.js";
 import { raftSentence } from "../../../src/console/drawings/raft-nodes.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {
   DescribeCoordinationRequest,
   DescribeCoordinationResponse,
-} from "../../../src/protocol/wire/internal/describe-coordination.js";
-import { initCodecs } from "../../../src/protocol/records/codecs.js";
+} from "../../../src/protocol/wire/internal/describe-raft-zookeeper-api.js";
+import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
-import { controllerAmong } from "../../../src/testing/simulator/active-controller.js";
-import type { RaftMoment } from "../../../src/protocol/reports/quorum.js";
+import { controllerAmong } from "../../../src/testing/simulator/find-active-controller.js";
+import type { RaftMoment } from "../../../src/protocol/reports/quorum-view-types.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { LiveStage } from "../../testing/sim-host/live-stage.js";
 

@@ -1,14 +1,14 @@
 /** A user who may see one topic and one group sees nothing else, and is denied nothing. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type Cluster, startCluster } from "../../../src/node/cluster.js";
-import { AuditLog } from "../../../src/broker/server/audit-log.js";
+import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
+import { AuditLog } from "../../../src/broker/server/denied-request-audit-log.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { setPassword } from "../../../src/tools/access/users.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import { addresses } from "../../../src/tools/common/input-values.js";
+import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
 import { groupView } from "../../../src/tools/console-views/groups.js";
 import { groupsView } from "../../../src/tools/console-views/groups.js";
@@ -19,9 +19,9 @@ import { topicsView } from "../../../src/tools/console-views/topics.js";
 import {
   DescribeActivityRequest,
   DescribeActivityResponse,
-} from "../../../src/protocol/wire/internal/describe-activity.js";
-import { ReplicationProgress } from "../../../src/broker/replication/progress.js";
-import { describeReplication } from "../../../src/client/admin/replication.js";
+} from "../../../src/protocol/wire/internal/describe-cluster-stats-api.js";
+import { ReplicationProgress } from "../../../src/broker/replication/stall-and-catchup-monitor.js";
+import { describeReplication } from "../../../src/client/admin/describe-replication-progress.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { commit, write } from "./stage.js";
 

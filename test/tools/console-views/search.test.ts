@@ -1,9 +1,9 @@
 /** A search finds JSON as the console displays it, however the producer formatted it. */
 import { expect, test } from "vitest";
 import { HEADER_BYTES } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { RecordCursor } from "../../../src/protocol/records/record.js";
-import { searchOf } from "../../../src/tools/console-views/records/search.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { RecordCursor } from "../../../src/protocol/records/record-reader.js";
+import { searchOf } from "../../../src/tools/console-views/records/search-filter.js";
 
 function recordWith(content: string, part: "key" | "value" | "header"): RecordCursor {
   const bytes = (of: string) => (of === part ? Buffer.from(content) : null);

@@ -6,7 +6,7 @@ import { groupsView } from "../../../src/tools/console-views/groups.js";
 import {
   DescribeActivityRequest,
   DescribeActivityResponse,
-} from "../../../src/protocol/wire/internal/describe-activity.js";
+} from "../../../src/protocol/wire/internal/describe-cluster-stats-api.js";
 import { withClient } from "../../broker/server/client.js";
 import { jobs, numbers, QUICK } from "../../client/queue/stage.js";
 import { client as kafkajs, cluster, producerOf } from "../../testing/kit/stage.js";

@@ -2,12 +2,12 @@
 import { expect, test } from "vitest";
 import type { RegistryTransport } from "../../../src/client/schemas/transport.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { registryError } from "../../../src/protocol/schemas/registry-call.js";
-import { writeFramed } from "../../../src/protocol/schemas/framing.js";
-import type { Direction } from "../../../src/protocol/reports/records.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { registryError } from "../../../src/protocol/schemas/registry-request-types.js";
+import { writeFramed } from "../../../src/protocol/schemas/schema-id-framing.js";
+import type { Direction } from "../../../src/protocol/reports/record-view-types.js";
 import { PartitionScan, type Step } from "../../../src/tools/console-views/records/partition-scan.js";
-import { searchOf } from "../../../src/tools/console-views/records/search.js";
+import { searchOf } from "../../../src/tools/console-views/records/search-filter.js";
 import { SCHEMA_TIMES, BoundedSchemaDecoder } from "../../../src/tools/console-views/records/schema-decoder.js";
 import { CodecCache } from "../../../src/tools/schemas/codec-cache.js";
 

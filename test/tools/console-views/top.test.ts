@@ -1,14 +1,14 @@
 /** `kontiki top` without a terminal: its keys and its frames. */
 import { expect, test } from "vitest";
-import { width } from "../../../src/platform/base/table.js";
+import { width } from "../../../src/platform/base/terminal-table.js";
 import { sparkline } from "../../../src/cli/top/layout.js";
-import { frame, plainText } from "../../../src/cli/top/frame.js";
-import { requestOf } from "../../../src/cli/top/load.js";
-import type { Page } from "../../../src/cli/top/page.js";
-import { groupPage, groupsPage } from "../../../src/cli/top/pages.js";
-import { initialState, onKey, type State } from "../../../src/cli/top/state.js";
+import { frame, plainText } from "../../../src/cli/top/render-page.js";
+import { requestOf } from "../../../src/cli/top/fetch-view-data.js";
+import type { Page } from "../../../src/cli/top/page-content-model.js";
+import { groupPage, groupsPage } from "../../../src/cli/top/build-pages.js";
+import { initialState, onKey, type State } from "../../../src/cli/top/navigation-state.js";
 import { pageOf } from "../../../src/tools/console-views/paging.js";
-import type { GroupRow } from "../../../src/protocol/reports/groups.js";
+import type { GroupRow } from "../../../src/protocol/reports/group-view-types.js";
 
 const HOSTILE = "注文\u001b[2J\u009b\r\n\u0007 a-very-long-name-".repeat(3);
 const LIVE = { atMs: 0, nextMs: 2_000, gaps: [HOSTILE] };

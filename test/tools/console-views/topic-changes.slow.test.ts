@@ -1,8 +1,8 @@
 /** The console's changes of topics and dead letters: they do what their preview has shown, and no more. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Applied, Preview } from "../../../src/protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../src/protocol/reports/console-change-forms.js";
 import { configValues } from "../../../src/client/admin/configs.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { deleteTopic, listTopics } from "../../../src/tools/cluster/topics.js";
 import { dismissGivenUp } from "../../../src/tools/dead-letters/dismiss.js";
 import {
@@ -17,7 +17,7 @@ import {
   applyRedrive,
   deadLettersView,
   previewRedrive,
-} from "../../../src/tools/console-views/changes/redrive-letters.js";
+} from "../../../src/tools/console-views/changes/redrive-dead-letters.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { REJECT, ShareSim } from "../../broker/share/state/share-sim.js";
 

@@ -1,10 +1,10 @@
 /** `kontiki copy` between two clusters, with real producers and consumers on both. */
 import { CompressionTypes } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
-import { originOf, skip } from "../../../src/tools/copy/batches.js";
-import { appendCopied } from "../../../src/tools/copy/requests.js";
+import { originOf, skip } from "../../../src/tools/copy/convert-fetched-batches.js";
+import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import type { TestClusterOptions } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";

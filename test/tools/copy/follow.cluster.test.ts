@@ -5,7 +5,7 @@ import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
-import { PartitionCopy } from "../../../src/tools/copy/partition.js";
+import { PartitionCopy } from "../../../src/tools/copy/partition-position-tracker.js";
 import type { CopyOptions } from "../../../src/tools/copy/copy.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";

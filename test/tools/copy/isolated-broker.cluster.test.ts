@@ -1,14 +1,14 @@
 /** An isolated broker still serves its outdated metadata and end offsets, as in Kafka. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
-import { requireCurrentMetadata } from "../../../src/client/cluster/current-metadata.js";
+import { requireCurrentMetadata } from "../../../src/client/cluster/stale-metadata-checks.js";
 import { AccessRejected, Retriable } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { uuid } from "../../../src/platform/base/ids.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { emptyTopic, planEmptying } from "../../../src/tools/cluster/empty-topic.js";
-import { countRecords } from "../../../src/tools/common/record-loss.js";
+import { countRecords } from "../../../src/tools/common/topic-deletion-record-counts.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, cluster, leaderOf, producerOf, until, valuesOf } from "../../testing/kit/stage.js";

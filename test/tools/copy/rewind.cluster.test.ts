@@ -1,6 +1,6 @@
 /** `copy --rewind` overwrites a group's progress, so it shows what it overwrites, and checks all groups first. */
 import { expect, test } from "vitest";
-import { commit, offsetsOf } from "../../../src/tools/copy/groups.js";
+import { commit, offsetsOf } from "../../../src/tools/copy/copy-group-offsets.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import type { TestCluster } from "../../../src/testing.js";

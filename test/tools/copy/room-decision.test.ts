@@ -6,9 +6,9 @@ import {
   nearBytesOf,
   checkDiskSpace,
   type TargetDisk,
-} from "../../../src/tools/disks/disk-space.js";
+} from "../../../src/tools/disks/copy-restore-space-check.js";
 import { yieldsToPressure } from "../../../src/broker/log/delete/disk-pressure-deletion.js";
-import * as broker from "../../../src/broker/log/directory/disk-space.js";
+import * as broker from "../../../src/broker/log/directory/free-space-levels.js";
 
 /** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */
 const disk = (more: Partial<TargetDisk> = {}): TargetDisk => ({

@@ -2,9 +2,9 @@
 import { expect, test, vi } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { emptyTailEnd } from "../../../src/tools/copy/empty-tail.js";
-import { commit } from "../../../src/tools/copy/groups.js";
-import { MIN_VALUES } from "../../../src/tools/copy/settings.js";
+import { emptyTailEnd } from "../../../src/tools/copy/detect-empty-log-tail.js";
+import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
+import { MIN_VALUES } from "../../../src/tools/copy/target-topic-settings.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { topicSetting } from "../../../src/controller/metadata/topic-settings.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";

@@ -3,18 +3,21 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { BrokerServices } from "../../../src/broker/server/services.js";
+import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { copy } from "../../../src/tools/copy/copy.js";
-import { appendCopied } from "../../../src/tools/copy/requests.js";
-import { addresses } from "../../../src/tools/common/input-values.js";
-import { reachOf } from "../../../src/cli/run-command.js";
-import { AppendCopiedRequest, AppendCopiedResponse } from "../../../src/protocol/wire/internal/append-copied.js";
+import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";
+import { addresses } from "../../../src/tools/common/parse-option-values.js";
+import { reachOf } from "../../../src/cli/run-cluster-command.js";
+import {
+  AppendCopiedRequest,
+  AppendCopiedResponse,
+} from "../../../src/protocol/wire/internal/append-mirrored-batches-api.js";
 import { stampBase } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { requestContext } from "../../broker/server/request-context.js";

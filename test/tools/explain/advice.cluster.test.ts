@@ -1,6 +1,6 @@
 /** The commands that explanations and `kontiki groups` name do what they are named for. */
 import { expect, test } from "vitest";
-import { explanationText } from "../../../src/tools/explain/text.js";
+import { explanationText } from "../../../src/tools/explain/format-diagnosis.js";
 import { commandIn } from "../../cli/follow-advice.js";
 import { expectCauses, Stage } from "./stage.js";
 

@@ -2,11 +2,11 @@
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { alterTopic } from "../../../src/tools/cluster/topics.js";
-import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
+import { rebalancesAt } from "../../../src/tools/explain/read-rebalance-history.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import { addresses } from "../../../src/tools/common/input-values.js";
+import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,

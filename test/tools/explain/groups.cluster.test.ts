@@ -1,7 +1,7 @@
 /** Why a group lags, in a running cluster. */
 import { expect, test } from "vitest";
 import { lagReasons } from "../../../src/tools/explain/explain.js";
-import { explanationText } from "../../../src/tools/explain/text.js";
+import { explanationText } from "../../../src/tools/explain/format-diagnosis.js";
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,

@@ -1,9 +1,9 @@
 /** States that last too briefly in a small cluster to be asked about. */
 import { expect, test } from "vitest";
-import { NOTHING_REPORTED } from "../../../src/tools/cluster/replication.js";
+import { NOTHING_REPORTED } from "../../../src/tools/cluster/replication-status.js";
 import { diagnosePartition } from "../../../src/tools/explain/diagnose-partition.js";
-import type { BrokerFacts, PartitionFacts } from "../../../src/tools/explain/facts.js";
-import type { ClusterEvent } from "../../../src/platform/base/events.js";
+import type { BrokerFacts, PartitionFacts } from "../../../src/tools/explain/diagnosis-input-types.js";
+import type { ClusterEvent } from "../../../src/platform/base/cluster-event-types.js";
 
 const broker = (id: number): BrokerFacts => ({
   id,

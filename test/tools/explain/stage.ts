@@ -2,15 +2,15 @@
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
 import { nullOnError } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { listTopicOffsets } from "../../../src/client/admin/offsets.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { listTopicOffsets } from "../../../src/client/admin/list-offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
-import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
-import { explanationText } from "../../../src/tools/explain/text.js";
+import { rebalancesAt } from "../../../src/tools/explain/read-rebalance-history.js";
+import { explanationText } from "../../../src/tools/explain/format-diagnosis.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import type { CommandResult } from "../../../src/tools/common/result.js";
+import type { CommandResult } from "../../../src/tools/common/command-result.js";
 import { makeProgram } from "../../../src/cli/program.js";
-import * as running from "../../../src/cli/run-command.js";
+import * as running from "../../../src/cli/run-cluster-command.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../../src/protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned, encodeVersioned } from "../../../src/protocol/wire/internal/version-prefix.js";
@@ -22,8 +22,8 @@ import { LeaveGroupRequest, LeaveGroupResponse } from "../../../src/protocol/wir
 import { SyncGroupRequest, SyncGroupResponse } from "../../../src/protocol/wire/messages/14-sync-group.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/wire/messages/19-create-topics.js";
 import { BrokerClient } from "../../../src/client/connection/broker-client.js";
-import { type BatchOptions, buildBatch } from "../../../src/protocol/records/builder.js";
-import type { Cause, Explanation } from "../../../src/protocol/reports/explanation.js";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import type { Cause, Explanation } from "../../../src/protocol/reports/diagnosis-types.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { subscription } from "../../broker/groups/sim.js";
 

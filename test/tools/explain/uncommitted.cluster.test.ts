@@ -1,7 +1,7 @@
 /** The lag of assigned partitions that have no committed offset. */
 import { expect, test } from "vitest";
 import { observeGroups } from "../../../src/node/metrics/group-metrics.js";
-import { describeGroup } from "../../../src/tools/groups/show.js";
+import { describeGroup } from "../../../src/tools/groups/list-and-describe.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
 import { groupsView, groupView } from "../../../src/tools/console-views/groups.js";
 import { scrapeOf } from "../../node/metrics/prometheus.js";

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
-import { explanationText } from "../../../src/tools/explain/text.js";
+import { explanationText } from "../../../src/tools/explain/format-diagnosis.js";
 import { expectCauses, Stage } from "./stage.js";
 
 async function fetchV3(stage: Stage, clientId: string): Promise<void> {

@@ -2,15 +2,15 @@
 import fc from "fast-check";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { deleteGroupOffsets } from "../../../src/tools/groups/delete-offsets.js";
 import { JoinGroupRequest, JoinGroupResponse } from "../../../src/protocol/wire/messages/11-join-group.js";
 import { readPlan, resetOffset, topicChoice, type Change } from "../../../src/tools/groups/reset-plan.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
-import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
+import { describeGroup, listGroups } from "../../../src/tools/groups/list-and-describe.js";
 import { progress } from "../../../src/tools/groups/lag.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

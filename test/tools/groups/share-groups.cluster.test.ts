@@ -6,7 +6,7 @@ import { alterGroup } from "../../../src/tools/groups/alter.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { deleteGroupOffsets } from "../../../src/tools/groups/delete-offsets.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
-import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
+import { describeGroup, listGroups } from "../../../src/tools/groups/list-and-describe.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";

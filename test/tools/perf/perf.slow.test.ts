@@ -1,12 +1,12 @@
 /** `kontiki perf` against three nodes in simulated time, where it is known how long everything takes. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { alterQuotas, deleteQuotas } from "../../../src/tools/access/quotas.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { boundsOf } from "../../../src/tools/groups/lag.js";
 import type { PerfOptions } from "../../../src/tools/perf/options.js";
 import { perf } from "../../../src/tools/perf/perf.js";
-import type { TestResult } from "../../../src/tools/perf/result.js";
+import type { TestResult } from "../../../src/tools/perf/json-test-result.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { USUAL } from "./options.js";
 

@@ -2,10 +2,15 @@
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../src/tools/perf/histogram.js";
 import { rate, recordCount } from "../../../src/tools/perf/options.js";
-import { BATCH_OVERHEAD_BYTES, type Phase, planOf, spareBytes } from "../../../src/tools/perf/plan.js";
-import { notesOn } from "../../../src/tools/perf/report.js";
-import { resultOf } from "../../../src/tools/perf/result.js";
-import { addLatencies, Schedule } from "../../../src/tools/perf/schedule.js";
+import {
+  BATCH_OVERHEAD_BYTES,
+  type Phase,
+  planOf,
+  spareBytes,
+} from "../../../src/tools/perf/test-durations-and-rates.js";
+import { notesOn } from "../../../src/tools/perf/format-benchmark-report.js";
+import { resultOf } from "../../../src/tools/perf/json-test-result.js";
+import { addLatencies, Schedule } from "../../../src/tools/perf/record-send-schedule.js";
 import { Counters } from "../../../src/tools/perf/counters.js";
 import { drawsFrom } from "../../draws.js";
 import { USUAL } from "./options.js";

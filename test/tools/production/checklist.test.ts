@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { productionReport } from "../../../src/tools/production/check-production.js";
-import type { HostFacts, ProductionFacts } from "../../../src/tools/production/facts.js";
+import type { HostFacts, ProductionFacts } from "../../../src/tools/production/collect-checklist-inputs.js";
 
 const IDS = [1, 2, 3];
 const SETTINGS = {

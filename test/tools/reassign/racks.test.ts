@@ -1,7 +1,7 @@
 /** Rack spread in the planners and in `kontiki status`, judged without the measure that they share. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Racks } from "../../../src/platform/base/racks.js";
+import { Racks } from "../../../src/platform/base/rack-spread.js";
 import { quorumRack, rackNameNotes, sharedRacks } from "../../../src/tools/cluster/rack-spread.js";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
 import {

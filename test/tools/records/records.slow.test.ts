@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { consume, jsonOf, textOf, type Consumed, type ConsumeOptions } from "../../../src/tools/records/consume.js";
 import { keyAndValue, produce, type NullText } from "../../../src/tools/records/produce.js";
 import { alterTopic, createTopic } from "../../../src/tools/cluster/topics.js";
-import { partitionOfKey } from "../../../src/protocol/wire/hashes.js";
+import { partitionOfKey } from "../../../src/protocol/wire/partitioning-hashes.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 
 let cluster: LiveCluster;

@@ -1,17 +1,17 @@
 /** What Helm's hooks run around an upgrade: once, interrupted and repeated, and with an unhealthy cluster. */
-import { Command } from "../../../src/cli/command-line.js";
+import { Command } from "../../../src/cli/shared-command-helpers.js";
 import { expect, test, vi } from "vitest";
 import { scaleCommand } from "../../../src/cli/commands/scale.js";
-import { allowsRollingRestart, type Health } from "../../../src/tools/scale/rolling-restart.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { allowsRollingRestart, type Health } from "../../../src/tools/scale/rolling-restart-safety-check.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { lastingPresence, presenceOf } from "../../../src/tools/scale/detect-cluster.js";
 import { scale, type ScaleOptions } from "../../../src/tools/scale/scale.js";
-import { RESTORE_MARKER } from "../../../src/tools/cluster/restore-marker.js";
+import { RESTORE_MARKER } from "../../../src/tools/cluster/detect-unfinished-restore.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import type { Run } from "../../../src/testing/simulator/run-types.js";
-import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
 import { operated, plan, producer, shape } from "../../cli/operated.js";
 
 test("a cluster is absent only if every address says so", () => {

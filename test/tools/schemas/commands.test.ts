@@ -1,7 +1,7 @@
 /** `kontiki schemas`, and the section `schemas` of a cluster's file, against a registry in memory. */
 import { describe, expect, test, vi } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
-import { exportSchemas, planSchemaChanges } from "../../../src/tools/apply/schemas.js";
+import { exportSchemas, planSchemaChanges } from "../../../src/tools/apply/apply-and-export-schemas.js";
 import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
 import type { SchemaEntry } from "../../../src/tools/cluster-file/schemas/desired-schemas.js";
 import { yamlText } from "../../../src/tools/cluster-file/yaml.js";

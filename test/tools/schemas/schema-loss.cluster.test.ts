@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { schemasDeletedRecord } from "../../../src/controller/metadata/schema-ids.js";
+import { schemasDeletedRecord } from "../../../src/controller/metadata/schema-id-reuse-prevention.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
 import { alterAfterAsking, deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/confirm-topic-change.js";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { onTestFinished } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
-import type { RegistryCall } from "../../../src/protocol/schemas/registry-call.js";
-import { formatOf } from "../../../src/protocol/schemas/formats.js";
+import type { RegistryCall } from "../../../src/protocol/schemas/registry-request-types.js";
+import { formatOf } from "../../../src/protocol/schemas/schema-format-lookup.js";
 import { RegistryStage } from "../../broker/schemas/leader/stage.js";
 
 export function memoryRegistry() {

@@ -1,11 +1,11 @@
 /** `undo` and `finish` as processes on simulated disks, after a real takeover. */
 import { expect, test } from "vitest";
 import { Settings } from "../../../src/node/settings.js";
-import { parseTakenOver } from "../../../src/node/takeover-record.js";
-import type { World } from "../../../src/platform/world/world.js";
+import { parseTakenOver } from "../../../src/node/kafka-migration-marker-file.js";
+import type { World } from "../../../src/platform/world/side-effects-interface.js";
 import { DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
-import type { EndingOptions, Source } from "../../../src/tools/takeover/finish-or-undo/find-record.js";
+import type { EndingOptions, Source } from "../../../src/tools/takeover/finish-or-undo/lock-takeover-state-file.js";
 import { undoTakeover } from "../../../src/tools/takeover/finish-or-undo/undo.js";
 import { allDirectories } from "../../../src/tools/takeover/state-file.js";
 import { TakeoverRejected } from "../../../src/tools/takeover/types.js";

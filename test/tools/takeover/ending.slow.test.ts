@@ -1,9 +1,9 @@
 /** `undo` and `finish`. With KONTIKI_TAKEOVER_CRASHES=all there is a crash at each of their steps, and not at a sample. */
 import { describe, expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { ourDirectoryIn } from "../../../src/node/takeover-record.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { ourDirectoryIn } from "../../../src/node/kafka-migration-marker-file.js";
 import { BROKER_PORT, DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
 import { undoTakeover } from "../../../src/tools/takeover/finish-or-undo/undo.js";

@@ -1,22 +1,22 @@
 /** `kontiki trace slow` against three nodes in this process, one of whose disks is slow on purpose: the table names it. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
+import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import { RequestTrace } from "../../../src/broker/server/trace/request-trace.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import { traceSlow } from "../../../src/tools/trace/slow.js";
-import type { TraceOptions } from "../../../src/client/admin/brokers.js";
+import { traceSlow } from "../../../src/tools/trace/slow-requests.js";
+import type { TraceOptions } from "../../../src/client/admin/broker-diagnostics-and-unregister.js";
 import { HostFile } from "../../../src/platform/host/disk/file.js";
-import { makeTemporaryDirectory, removeDirectory } from "../../../src/platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../../src/platform/host/disk/temporary-directories.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { TraceSlowRequest, TraceSlowResponse } from "../../../src/protocol/wire/internal/trace-slow-requests.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { withClient } from "../../broker/server/client.js";
 
 /** Longer than anything else takes that happens to a request here. */

@@ -6,9 +6,9 @@ import { electPreferredLeaders } from "../../../src/client/admin/elections.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
 import { describeTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import { startCluster } from "../../../src/node/cluster.js";
+import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import { allGroups } from "../../../src/tools/groups/show.js";
+import { allGroups } from "../../../src/tools/groups/list-and-describe.js";
 import { listAll } from "../../../src/tools/transactions/list.js";
 import { withClient } from "../../broker/server/client.js";
 

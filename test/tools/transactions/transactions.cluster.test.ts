@@ -1,20 +1,20 @@
 /** `kontiki transactions` with a client's open transaction, and with one that no coordinator knows. */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
+import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { abortById, abortHanging } from "../../../src/tools/transactions/abort.js";
 import type { TransactionFilters } from "../../../src/client/admin/transactions.js";
 import { durationText } from "../../../src/platform/format/durations.js";
 import { describeOne, listAll } from "../../../src/tools/transactions/list.js";
-import { NO_UUID } from "../../../src/platform/base/ids.js";
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
-import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { withClient } from "../../broker/server/client.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { expectFailure } from "../common/failures.js";

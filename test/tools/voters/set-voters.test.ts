@@ -8,8 +8,8 @@ import {
   describeMembers,
   tolerableFailures,
   type QuorumMember,
-} from "../../../src/tools/voters/members.js";
-import { uuid } from "../../../src/platform/base/ids.js";
+} from "../../../src/tools/voters/voter-and-learner-status.js";
+import { uuid } from "../../../src/platform/base/branded-id-types.js";
 
 const disk = (id: number, at = 0) => uuid(`d${String(id * 10 + at).padStart(21, "0")}`);
 const one = (id: number, more: Partial<QuorumMember> = {}): QuorumMember => ({

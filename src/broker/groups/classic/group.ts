@@ -1,7 +1,7 @@
 /**
- * The state of a classic group, and helpers for its state machine in join.ts, sync.ts, membership.ts and rebalance.ts.
- * Each handler takes the group and one event, updates the volatile state, and appends effects to `turn.effects`.
- * Persistent state changes only through `replay`, after its record is appended (stored-group.ts).
+ * The state of a classic group, and helpers for its state machine in join.ts, sync.ts, heartbeat-leave-and-timeout.ts
+ * and rebalance.ts. Each handler takes the group and one event, updates the volatile state, and appends effects to
+ * `turn.effects`. Persistent state changes only through `replay`, after its record is appended (stored-group.ts).
  *
  *   Empty ──join──▶ PreparingRebalance ──all joined──▶ CompletingRebalance ──assignment committed──▶ Stable
  *     ▲                 │       ▲        or timeout             │                                      │
@@ -16,7 +16,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Client, Waiter } from "../member.js";
-import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-size-estimates.js";
 
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 

@@ -16,7 +16,7 @@ import {
   type Profile,
   type Turn,
 } from "./group.js";
-import { acceptsProtocols, electProtocol, sameNames, sameProtocols } from "./protocols.js";
+import { acceptsProtocols, electProtocol, sameNames, sameProtocols } from "./protocol-selection.js";
 import { respondToJoin, respondToSync, generationFor, memberList, rebalance } from "./rebalance.js";
 import { toStored } from "./stored-group.js";
 

@@ -15,7 +15,7 @@ import {
   type Member,
   type Turn,
 } from "./group.js";
-import { electProtocol, metadataOf, topicsOf } from "./protocols.js";
+import { electProtocol, metadataOf, topicsOf } from "./protocol-selection.js";
 
 /** All members have to rejoin. Pending SyncGroup requests of the old generation get an error. */
 export function prepareRebalance(group: Group, turn: Turn): void {

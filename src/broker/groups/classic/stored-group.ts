@@ -1,5 +1,5 @@
 /** Converts a classic group to and from its persistent form. */
-import { heapBytes, MAP_BYTES } from "../sized-map.js";
+import { heapBytes, MAP_BYTES } from "../heap-size-estimates.js";
 import {
   NO_BYTES,
   NO_RECORD,
@@ -9,7 +9,7 @@ import {
   type StoredGroup,
   type StoredMember,
 } from "./group.js";
-import { metadataOf } from "./protocols.js";
+import { metadataOf } from "./protocol-selection.js";
 
 /**
  * Applies a group metadata record, both after appending it and while loading the partition. Nothing else may change

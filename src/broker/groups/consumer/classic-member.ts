@@ -8,8 +8,8 @@ import { joinError, syncError, type JoinResponse, type SyncResponse } from "../c
 import type { JoinRequest } from "../classic/join.js";
 import type { SyncingMember } from "../classic/sync.js";
 import { findMember, type Caller } from "../member.js";
-import { assignmentIsDue } from "./assign.js";
-import { readSubscription, writeAssignment } from "./embedded-protocol.js";
+import { assignmentIsDue } from "./compute-target-assignment.js";
+import { readSubscription, writeAssignment } from "./classic-subscription-assignment-codec.js";
 import {
   NOTHING,
   sessionOf,
@@ -20,7 +20,7 @@ import {
   type CurrentAssignment,
 } from "./group.js";
 import { newMember, replace } from "./heartbeat.js";
-import { updateMember } from "./update-member.js";
+import { updateMember } from "./update-epoch-and-assignment.js";
 import { assignmentOf } from "./reconcile.js";
 import { arm, change, extendSession, type Turn } from "./event-context.js";
 

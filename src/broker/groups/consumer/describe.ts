@@ -1,10 +1,10 @@
 /** ConsumerGroupDescribe (KIP-848, KIP-1099). */
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Client, MemberName } from "../member.js";
-import { preferredAssignor } from "./assign.js";
+import { preferredAssignor } from "./compute-target-assignment.js";
 import { NOTHING, stateOf, type ConsumerGroup } from "./group.js";
-import type { Partitions } from "./partitions.js";
+import type { Partitions } from "./partition-sets.js";
 import { assignmentOf } from "./reconcile.js";
 
 export interface ConsumerGroupDescription {

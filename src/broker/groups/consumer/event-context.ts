@@ -1,6 +1,6 @@
 /** A turn is the handling of one consumer group event. It holds the state machine's inputs and collects its changes. */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { replay, type Change } from "./change.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
+import { replay, type Change } from "./replayable-state-changes.js";
 import { bytesOf, sessionOf, type ConsumerGroup } from "./group.js";
 
 export interface Turn {

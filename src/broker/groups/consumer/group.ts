@@ -2,17 +2,17 @@
  * The state of a consumer group (KIP-848), and helpers for its state machine. A rebalance has three steps:
  *
  * 1. A change of subscriptions or topics bumps the group epoch.
- * 2. An assignor computes each member's target assignment (assign.ts).
+ * 2. An assignor computes each member's target assignment (compute-target-assignment.ts).
  * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes partitions, and then receives
  *    the partitions that other members have released.
  *
  * Members continue to consume the partitions that they keep. Persistent state changes only through a `Change`
- * (change.ts), so that a new coordinator loads the same group. Sessions and caches are rebuilt.
+ * (replayable-state-changes.ts), so that a new coordinator loads the same group. Sessions and caches are rebuilt.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Client } from "../member.js";
-import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
-import type { Held, Partitions } from "./partitions.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../heap-size-estimates.js";
+import type { Held, Partitions } from "./partition-sets.js";
 
 export interface ConsumerGroup {
   readonly kind: "consumer";

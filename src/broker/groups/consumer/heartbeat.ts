@@ -23,9 +23,9 @@ import {
   type ResolvedPattern,
   type CurrentAssignment,
 } from "./group.js";
-import { removeMember, removeMembers, stepAside } from "./membership.js";
-import { holdsAll, samePartitions, type Partitions } from "./partitions.js";
-import { updateMember } from "./update-member.js";
+import { removeMember, removeMembers, stepAside } from "./member-removal-and-timeouts.js";
+import { holdsAll, samePartitions, type Partitions } from "./partition-sets.js";
+import { updateMember } from "./update-epoch-and-assignment.js";
 import { assignmentOf } from "./reconcile.js";
 import { change, extendSession, type Turn } from "./event-context.js";
 

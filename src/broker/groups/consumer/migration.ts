@@ -3,7 +3,7 @@
  * classic members keep consuming, and are asked to rejoin. It is downgraded when the last member with the consumer
  * protocol has left.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import {
   newGroup,
   newMember,
@@ -13,13 +13,13 @@ import {
   type Member as ClassicMember,
   type StoredGroup,
 } from "../classic/group.js";
-import { electProtocol } from "../classic/protocols.js";
+import { electProtocol } from "../classic/protocol-selection.js";
 import { toStored } from "../classic/stored-group.js";
 import { reject, type Rejection } from "../member.js";
 import { CONSUMERS } from "./classic-member.js";
-import { readAssignment, readSubscription, writeAssignment } from "./embedded-protocol.js";
+import { readAssignment, readSubscription, writeAssignment } from "./classic-subscription-assignment-codec.js";
 import { NOTHING, subscription, type ConsumerGroup, type CurrentAssignment } from "./group.js";
-import { heldTopic, type Held, type HeldTopic, type Partitions } from "./partitions.js";
+import { heldTopic, type Held, type HeldTopic, type Partitions } from "./partition-sets.js";
 import { assignmentOf } from "./reconcile.js";
 import { change, type Turn } from "./event-context.js";
 

@@ -3,9 +3,17 @@
  * ones once their owners have revoked them. So a partition never has two owners, and a slow member delays only those
  * that get its partitions.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { NOTHING, type MemberState, type CurrentAssignment } from "./group.js";
-import { epochsOf, heldTopic, holdsNone, sameHeld, type Held, type HeldTopic, type Partitions } from "./partitions.js";
+import {
+  epochsOf,
+  heldTopic,
+  holdsNone,
+  sameHeld,
+  type Held,
+  type HeldTopic,
+  type Partitions,
+} from "./partition-sets.js";
 
 export interface ReconcileContext {
   readonly memberId: string;

@@ -1,7 +1,7 @@
 /** Changes of a consumer group as records of `__consumer_offsets`, byte for byte as Kafka 4.3 writes them. */
 import { unreachable } from "../../../platform/base/assert.js";
-import type { Uuid } from "../../../platform/base/ids.js";
-import * as declared from "../../../protocol/wire/internal/consumer-group.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import * as declared from "../../../protocol/wire/internal/consumer-group-records.js";
 import {
   CONSUMER_GROUP_KEYS as KEYS,
   decodeKey,
@@ -9,8 +9,8 @@ import {
   encodeKey,
   encodeVersioned,
 } from "../../../protocol/wire/internal/version-prefix.js";
-import type { CoordinatorRecord } from "../../shards/shard.js";
-import type { Change } from "./change.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { Change } from "./replayable-state-changes.js";
 import {
   subscription,
   type ClassicSide,
@@ -19,8 +19,8 @@ import {
   type Profile,
   type CurrentAssignment,
 } from "./group.js";
-import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partitions.js";
-import { ownCopy } from "../sized-map.js";
+import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partition-sets.js";
+import { ownCopy } from "../heap-size-estimates.js";
 
 const VERSION = 0;
 const STATES: readonly MemberState[] = ["stable", "unrevoked", "unreleased"];

@@ -3,8 +3,8 @@
  * dynamic.
  */
 import { groupNumber, type GroupNumberName } from "../../../controller/metadata/group-settings.js";
-import type { GroupSettings } from "../modern/driver.js";
-import { ASSIGNORS } from "./assign.js";
+import type { GroupSettings } from "../server-assigned/group-driver-interface.js";
+import { ASSIGNORS } from "./compute-target-assignment.js";
 import type { ConsumerGroupRules } from "./event-context.js";
 
 export function rulesFrom(settings: GroupSettings): ConsumerGroupRules {

@@ -1,17 +1,17 @@
 /** The history of a group, for DescribeRebalances. */
-import type { Awaited } from "../../../protocol/reports/rebalances.js";
-import { summaryOf } from "../any-group.js";
+import type { Awaited } from "../../../protocol/reports/rebalance-history-types.js";
+import { summaryOf } from "../any-group-type-helpers.js";
 import { eachOffset } from "../offsets.js";
-import { namedMember, type Activity, type Cause, type NamedMember, type Rebalance } from "./history.js";
+import { namedMember, type Activity, type Cause, type NamedMember, type Rebalance } from "./rebalance-history.js";
 import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./rebalance-status.js";
-import type { GroupWatch } from "./rebalance-watcher.js";
+import type { GroupWatch } from "./rebalance-recorder.js";
 
 /** The minimum wait for a member that is reported. Shorter waits occur in every rebalance. */
 const WAIT_MIN_MS = 1_000;
 /** The minimum time span of commits from which a consumption rate is computed. */
 const RATE_MIN_MS = 1_000;
 
-/** The fields are explained in protocol/reports/rebalances.ts. */
+/** The fields are explained in protocol/reports/rebalance-history-types.ts. */
 export interface HistoryDescription {
   readonly nowMs: number;
   readonly sinceMs: number;

@@ -3,12 +3,12 @@
  * visit more than one member.
  */
 import { unreachable } from "../../../platform/base/assert.js";
-import type { Awaited } from "../../../protocol/reports/rebalances.js";
+import type { Awaited } from "../../../protocol/reports/rebalance-history-types.js";
 import type * as classic from "../classic/group.js";
-import { subscribedTopics } from "../classic/protocols.js";
+import { subscribedTopics } from "../classic/protocol-selection.js";
 import * as consumer from "../consumer/group.js";
-import type { AnyGroup } from "../any-group.js";
-import type { ModernGroup } from "../modern/group-types.js";
+import type { AnyGroup } from "../any-group-type-helpers.js";
+import type { ModernGroup } from "../server-assigned/group-type-registry.js";
 import * as share from "../share/group.js";
 import * as streams from "../streams/group.js";
 

@@ -6,8 +6,8 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { Uuid } from "../../../platform/base/ids.js";
-import { partitionsOf, type Partitions } from "../consumer/partitions.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { partitionsOf, type Partitions } from "../consumer/partition-sets.js";
 
 export const ASSIGNOR = "simple";
 

@@ -1,7 +1,7 @@
 /** ShareGroupDescribe. */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { named, type NamedPartitions } from "../consumer/describe.js";
-import { FIRST_EPOCH } from "../modern/epochs.js";
+import { FIRST_EPOCH } from "../server-assigned/epochs-and-topic-hash.js";
 import { ASSIGNOR } from "./assignor.js";
 import { NO_ASSIGNMENT, stateOf, type Profile, type ShareGroup } from "./group.js";
 

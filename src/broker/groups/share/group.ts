@@ -3,16 +3,16 @@
  * several members may share a partition and no revocation is needed. Partition leaders deliver the records
  * (src/broker/share). After a member subscribes:
  *
- * 1. The share state of each partition is initialized (state-lifecycle.ts).
+ * 1. The share state of each partition is initialized (partition-state-lifecycle.ts).
  * 2. The group epoch is bumped, and the assignor computes the target assignment.
  * 3. Each member receives its whole target assignment with its next heartbeat (heartbeat.ts).
  *
- * Persistent state changes only through a `Change` (change.ts).
+ * Persistent state changes only through a `Change` (replayable-state-changes.ts).
  */
-import type { Partitions } from "../consumer/partitions.js";
+import type { Partitions } from "../consumer/partition-sets.js";
 import type { Client } from "../member.js";
-import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
-import type { StatePartitions } from "./state-partitions.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-size-estimates.js";
+import type { StatePartitions } from "./initialized-partition-tracking.js";
 
 export interface ShareGroup {
   readonly kind: "share";

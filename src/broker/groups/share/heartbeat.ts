@@ -1,7 +1,7 @@
 /** Handles ShareGroupHeartbeat, which members use to join, keep their session alive, and leave. */
-import { samePartitions, type Partitions } from "../consumer/partitions.js";
+import { samePartitions, type Partitions } from "../consumer/partition-sets.js";
 import { reject, type Charged, type Client, type Rejection } from "../member.js";
-import { removalOfMember, type Turn } from "./change.js";
+import { removalOfMember, type Turn } from "./replayable-state-changes.js";
 import {
   NO_ASSIGNMENT,
   sameNames,

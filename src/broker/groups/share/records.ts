@@ -7,12 +7,12 @@ import {
   encodeVersioned,
   SHARE_GROUP_KEYS as KEYS,
 } from "../../../protocol/wire/internal/version-prefix.js";
-import * as declared from "../../../protocol/wire/internal/share-group.js";
-import type { CoordinatorRecord } from "../../shards/shard.js";
-import { listed, partitionsOf } from "../consumer/partitions.js";
-import type { Change } from "./change.js";
+import * as declared from "../../../protocol/wire/internal/share-group-records.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import { listed, partitionsOf } from "../consumer/partition-sets.js";
+import type { Change } from "./replayable-state-changes.js";
 import { sortedNames, type CurrentAssignment, type Profile } from "./group.js";
-import { union, type StatePartitions } from "./state-partitions.js";
+import { union, type StatePartitions } from "./initialized-partition-tracking.js";
 
 const VERSION = 0;
 /** The only member state, because share group members never wait for a revocation. */

@@ -1,11 +1,11 @@
 /** Bumps a share group's epoch and computes its target assignment when necessary. */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { samePartitions, type Partitions } from "../consumer/partitions.js";
-import { hashTopics, nextEpoch } from "../modern/epochs.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { samePartitions, type Partitions } from "../consumer/partition-sets.js";
+import { hashTopics, nextEpoch } from "../server-assigned/epochs-and-topic-hash.js";
 import { assignSimple } from "./assignor.js";
 import { NO_ASSIGNMENT, subscribedTopics, type ShareGroup } from "./group.js";
-import { NO_STATE, uninitialized } from "./state-partitions.js";
-import type { Turn } from "./change.js";
+import { NO_STATE, uninitialized } from "./initialized-partition-tracking.js";
+import type { Turn } from "./replayable-state-changes.js";
 
 export function bumpEpoch(group: ShareGroup, turn: Turn): void {
   const topicsHash = hashTopics(subscribedTopics(group), turn.topics);

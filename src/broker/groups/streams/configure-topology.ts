@@ -2,9 +2,9 @@
  * Resolves a Streams topology against the cluster's topics, to determine its task counts, the internal topics to
  * create, or the reason why it cannot run.
  */
-import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
-import { hashTopics } from "../modern/epochs.js";
-import { listed, type Status } from "./status.js";
+import type { MetadataImage, TopicImage } from "../../../controller/metadata/image-interfaces.js";
+import { hashTopics } from "../server-assigned/epochs-and-topic-hash.js";
+import { listed, type Status } from "./heartbeat-status-codes.js";
 import {
   inputsOf,
   internalTopicsOf,

@@ -1,7 +1,7 @@
 /** StreamsGroupDescribe. */
 import { configure, type Topics } from "./configure-topology.js";
 import { epochOf, stateOf, targetEpochOf, type Member, type StreamsGroup } from "./group.js";
-import { NO_TASKS, type Tasks } from "./tasks.js";
+import { NO_TASKS, type Tasks } from "./task-sets.js";
 import { byText, type InternalTopic, type Topology } from "./topology.js";
 
 export interface StreamsGroupDescription {

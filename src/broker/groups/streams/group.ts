@@ -9,13 +9,13 @@
  * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes tasks, and then receives the
  *    tasks that other members have released.
  *
- * Persistent state changes only through a `Change` (change.ts).
+ * Persistent state changes only through a `Change` (replayable-state-changes.ts).
  */
 import type { Client } from "../member.js";
-import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
-import { FIRST_EPOCH } from "../modern/epochs.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../heap-size-estimates.js";
+import { FIRST_EPOCH } from "../server-assigned/epochs-and-topic-hash.js";
 import type { ConfiguredTopology } from "./configure-topology.js";
-import { NO_TASKS, type Tasks } from "./tasks.js";
+import { NO_TASKS, type Tasks } from "./task-sets.js";
 import type { Topology } from "./topology.js";
 
 export interface StreamsGroup {

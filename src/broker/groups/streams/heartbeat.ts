@@ -3,8 +3,8 @@
  * heartbeat that changes nothing is independent of the group size.
  */
 import { reject, type Charged, type Client, type Found, type Rejection } from "../member.js";
-import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
-import { removalOfMember, type Turn } from "./change.js";
+import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./compute-target-assignment.js";
+import { removalOfMember, type Turn } from "./replayable-state-changes.js";
 import { configure, isCurrent } from "./configure-topology.js";
 import {
   epochOf,
@@ -18,8 +18,8 @@ import {
   type StreamsGroup,
 } from "./group.js";
 import { reconcile } from "./reconcile.js";
-import type { Status } from "./status.js";
-import { eachTask, has, includes, keyOf, NO_TASKS, ROLES, sameTasks, type Tasks } from "./tasks.js";
+import type { Status } from "./heartbeat-status-codes.js";
+import { eachTask, has, includes, keyOf, NO_TASKS, ROLES, sameTasks, type Tasks } from "./task-sets.js";
 import { sameTopology, type InternalTopic, type Topology } from "./topology.js";
 
 /** A shorter heartbeat interval for members that await tasks, which arrive only in heartbeat responses. */

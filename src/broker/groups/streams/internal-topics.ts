@@ -2,9 +2,9 @@
  * Creates the repartition and changelog topics of streams groups in the background. Later heartbeats find the topics,
  * or report why they are missing.
  */
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { InternalTopic } from "./topology.js";
 
 const DEADLINE_MS = 30_000;

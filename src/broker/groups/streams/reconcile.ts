@@ -16,7 +16,7 @@ import {
   type Role,
   type Task,
   type Tasks,
-} from "./tasks.js";
+} from "./task-sets.js";
 
 /**
  * @param owned the tasks that the member reports, or null if the request omits them

@@ -9,8 +9,8 @@
  * tasks can take it.
  */
 import { assert } from "../../../platform/base/assert.js";
-import { Heap } from "../../../platform/base/heap.js";
-import { eachTask, NO_TASKS, taskSet, type Task, type Tasks } from "./tasks.js";
+import { Heap } from "../../../platform/base/min-heap.js";
+import { eachTask, NO_TASKS, taskSet, type Task, type Tasks } from "./task-sets.js";
 
 export interface AssignorInput {
   readonly members: readonly { readonly id: string; readonly processId: string; readonly before: Tasks }[];

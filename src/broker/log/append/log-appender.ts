@@ -3,21 +3,21 @@
  * is checked against them. The bytes are added to the write queue (log-writer.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
-import { offset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+import { offset, type Epoch, type Offset } from "../../../platform/base/branded-id-types.js";
 import { readBatchHeader, stampBase, type BatchHeader } from "../../../protocol/records/batch.js";
-import { buildMarker } from "../../../protocol/records/control.js";
+import { buildMarker } from "../../../protocol/records/control-records.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
-import { markFor } from "../compact/compacted-mark.js";
-import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
+import { markFor } from "../compact/compacted-offset-checkpoint.js";
+import { snapshotFiles, type DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type AppendResult, type FollowerAppend, type LeaderAppend, type TransactionEnd } from "../types.js";
-import type { Marker } from "../producers/transactions.js";
+import type { Marker } from "../producers/aborted-transaction-index-format.js";
 import { Segment } from "../segment.js";
-import { decideBatch } from "../producers/batch-admission.js";
-import { checkFetched } from "./fetched-batches.js";
+import { decideBatch } from "../producers/sequence-and-epoch-checks.js";
+import { checkFetched } from "./follower-batch-validation.js";
 import type { LogWriter } from "./log-writer.js";
 import { needsRoll } from "./segment-roll.js";
 

@@ -2,8 +2,8 @@
  * Schedules the fdatasyncs of a log directory. Queued requests for the same log are merged. At most one sync per log is
  * in flight, and at most `parallel` in total.
  */
-import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
-import type { World } from "../../../platform/world/world.js";
+import { SlowSyncs } from "../../../platform/world/slow-fsync-tracker.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
 
 export interface SyncTarget {

@@ -12,14 +12,14 @@
  *                     offset, or a leader epoch's first offset that a replica may still need
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { assembleBatch, Section, varintBytes } from "../../../protocol/records/builder.js";
-import { codecName, compress } from "../../../protocol/records/codecs.js";
+import { assembleBatch, Section, varintBytes } from "../../../protocol/records/batch-builder.js";
+import { codecName, compress } from "../../../protocol/records/compression-codecs.js";
 import {
   DECOMPRESSED_MAX_BYTES,
   RecordCursor,
   recordsSection,
   withRecordsSection,
-} from "../../../protocol/records/record.js";
+} from "../../../protocol/records/record-reader.js";
 import type { KeyHash } from "./key-hash.js";
 import type { KeyMap } from "./key-map.js";
 

@@ -9,7 +9,7 @@
  *   1/4 of the reserve    writes to internal topics stop
  *   1/16 of the reserve   all compaction stops
  */
-import type { DiskSpaceState } from "../directory/disk-space.js";
+import type { DiskSpaceState } from "../directory/free-space-levels.js";
 import type { LogSettings } from "../types.js";
 
 /** Fractions of the disk space reserve. */

@@ -6,17 +6,17 @@
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { unpackOutput } from "../../../protocol/records/worker-job-output.js";
 import { DiskFault, isCrowded, isFull } from "../../../platform/world/disk.js";
-import type { MemoryShare } from "../../../platform/world/memory.js";
-import { errorMessage } from "../../../platform/base/cross-realm.js";
+import type { MemoryShare } from "../../../platform/world/memory-budget.js";
+import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
-import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
+import type { OffloadParameters, OwnWorker } from "../../../platform/world/side-effects-interface.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
 import { checkSpace, CleanedSegment } from "./cleaned-segment.js";
-import { COMPACT_JOB, writeFacts } from "./compact-job.js";
+import { COMPACT_JOB, writeFacts } from "./compactor-worker-job.js";
 import { segmentLimitBytes } from "./compaction-disk-space.js";
-import type { Corruption, Indexed, Rewritten } from "./compactor.js";
+import type { Corruption, Indexed, Rewritten } from "./index-and-rewrite-batches.js";
 import {
   type CompactionLimits,
   type CompactionParts,
@@ -26,7 +26,7 @@ import {
 } from "./types.js";
 import { groupSegments, type SegmentView } from "./plan-pass.js";
 import { swapIn } from "./swap.js";
-import type { AbortedTransaction } from "../producers/transactions.js";
+import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
 import { findAborted } from "../read/find-aborted.js";
 import type { LastRecord } from "./batch-filter.js";
 

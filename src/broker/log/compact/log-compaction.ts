@@ -3,16 +3,16 @@
  *
  *   plan-pass.ts         selects the segments
  *   compaction-pass.ts   reads and writes segments while the log stays in use
- *   compactor.ts         rewrites batches in a worker thread, using batch-filter.ts
+ *   index-and-rewrite-batches.ts         rewrites batches in a worker thread, using batch-filter.ts
  *   swap.ts              replaces segments crash-safely
  *
  * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
  * have been removed: a follower that truncates below it must refetch the whole log. `compacted-offset-checkpoint` in
  * the log directory stores the end of the last complete pass, where the next pass starts indexing keys.
  */
-import { expiryOf } from "../../../platform/world/expiry.js";
+import { expiryOf } from "../../../platform/world/expiry-clocks.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import { firstTimestamp } from "../recover/resume-indexing.js";
+import { firstTimestamp } from "../recover/reindex-start-position.js";
 import { LogError } from "../types.js";
 import type { RunSearch } from "../log-state.js";
 import type { Segment } from "../segment.js";

@@ -1,10 +1,10 @@
 /** The inputs and results of a compaction pass. */
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/derived-files.js";
+import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
-import type { IndexChecks } from "../read/index-checks.js";
+import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
 
 export interface CompactionLimits {
   /** The wall-clock time. */

@@ -6,18 +6,18 @@
  * never starts below its oldest segment.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import { expiryOf } from "../../../platform/world/expiry.js";
+import { expiryOf } from "../../../platform/world/expiry-clocks.js";
 import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/derived-files.js";
+import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
 import { parsePartitionDirName } from "../files/file-names.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { deletions, expiredSegments } from "./retention.js";
-import type { IndexChecks } from "../read/index-checks.js";
+import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
 
 /** Retention drops this many segments in one turn of the event loop. */
 const ROUND_SEGMENTS_MAX = 1000;

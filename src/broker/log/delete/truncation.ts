@@ -4,17 +4,17 @@
  * deleted. On a full disk, each write waits for space.
  */
 import { assert } from "../../../platform/base/assert.js";
-import type { DerivedFiles } from "../files/derived-files.js";
+import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName, SUSPECT } from "../files/file-names.js";
-import { replaceByCopy } from "../files/hard-linked-file.js";
+import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { scanStart, segmentOf } from "../read/find-batch.js";
-import { scanIntact } from "../recover/intact-scan.js";
-import { rebuildProducers } from "../recover/rebuild.js";
-import { truncatedSegment } from "../recover/resume-indexing.js";
+import { scanIntact } from "../recover/find-first-corrupt-batch.js";
+import { rebuildProducers } from "../recover/rebuild-producers-and-transactions.js";
+import { truncatedSegment } from "../recover/reindex-start-position.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";

@@ -11,11 +11,11 @@
  * On a full disk, durable updates throw DiskFault "full". The in-memory offsets still change, and the next checkpoint
  * retries the write.
  */
-import { Coalesced } from "../../../platform/base/coalesced.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { CLEANED, decodeCheckpoint, encodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "./checkpoint-file.js";
 import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 

@@ -4,9 +4,9 @@
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { Reclaimer } from "../pace/disk-space-reclaimer.js";
-import type { DiskSpaceState } from "./disk-space.js";
+import type { DiskSpaceState } from "./free-space-levels.js";
 
 /** The limit on concurrent removals. Unlinking a large file ties up a pool thread that reads and syncs need. */
 const RUNNING_MAX = 2;

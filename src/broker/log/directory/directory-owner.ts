@@ -2,7 +2,7 @@
  * Checks that the data directories belong to this node before anything is written to them. Apache Kafka fails to start
  * in a directory with unknown entries, and two nodes that share a directory would mix their records.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { metaValues } from "./meta-properties.js";
 
 export class UnusableLogDirectory extends Error {

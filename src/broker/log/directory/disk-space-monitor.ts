@@ -6,13 +6,13 @@
  * A disk-full error overrides all measurements: the level stays "none" until the ballast file is restored and a new
  * file can be written.
  */
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import { Ballast } from "../../../platform/world/ballast.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { Ballast } from "../../../platform/world/disk-space-reserve.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { spaceOf, type Disk } from "../../../platform/world/disk.js";
 import { withBallast } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/world.js";
-import { markUnsynced } from "./mark-unsynced.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { markUnsynced } from "./disk-error-marker-file.js";
 import {
   bytesToNextLevel,
   levelOf,
@@ -21,7 +21,7 @@ import {
   type Reserve,
   type DiskSpaceState,
   type SpaceLevel,
-} from "./disk-space.js";
+} from "./free-space-levels.js";
 
 const POLL_MS = { near: 1000, reserve: 200, none: 200 } as const;
 /** A write triggers a measurement if the last one is older than this. */

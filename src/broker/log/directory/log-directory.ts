@@ -6,18 +6,18 @@
  *   recovery-point-, log-start- and replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../../platform/base/assert.js";
-import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
+import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
 import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
-import { MemoryPool } from "../../../platform/world/memory-pool.js";
-import type { World } from "../../../platform/world/world.js";
+import { MemoryPool } from "../../../platform/world/memory-backpressure-pool.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HIGH_WATERMARKS, decodeCheckpoint, encodeCheckpoint } from "./checkpoint-file.js";
 import { Checkpoints } from "./checkpoints.js";
-import { READ_MAX_BYTES } from "../read/log-reads.js";
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import { startDirectory, writeCleanShutdown, type DirectoryState } from "./directory-start.js";
+import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { startDirectory, writeCleanShutdown, type DirectoryState } from "./startup-checks.js";
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
@@ -38,11 +38,11 @@ import {
 } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
-import { Searches } from "../read/search-runner.js";
+import { Searches } from "../read/sync-or-async-search.js";
 import { partitionOf, type Unrecovered } from "./unrecovered-logs.js";
 import { nodeCaches, type DirectoryServices, type LogDirectoryOptions } from "./directory-services.js";
-import type { DiskSpaceState } from "./disk-space.js";
-import { leavingFor, retirePartitionDirectory } from "./retire-partition-directory.js";
+import type { DiskSpaceState } from "./free-space-levels.js";
+import { leavingFor, retirePartitionDirectory } from "./mark-stray-or-deleted.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 

@@ -1,5 +1,5 @@
 /** Reads and writes `meta.properties`, which stores the cluster, node and directory ids in Kafka's version 1 format. */
-import { uuid, type Uuid } from "../../../platform/base/ids.js";
+import { uuid, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
 

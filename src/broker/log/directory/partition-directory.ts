@@ -1,5 +1,5 @@
 /** Helpers for partition directories: their topic id, and name collisions on case-insensitive file systems. */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";

@@ -107,7 +107,7 @@ export class PooledFile implements DiskFile {
   dirty = false;
   /** The number of truncations. Existing bytes can change only after a truncation. */
   truncations = 0;
-  /** Whether the file had another hard link at startup (hard-linked-file.ts). */
+  /** Whether the file had another hard link at startup (hard-link-to-copy.ts). */
   isLinked = false;
 
   constructor(

@@ -9,21 +9,21 @@
  *   other half   header                         receives frames while the first half is checkpointed
  *
  * A generation is one use of a half, and its members are the logs that depend on it. The generation ends when the half
- * is full or a member has to leave. A checkpoint (checkpoint.ts) follows: every member syncs its segment, and only then
- * are the frames discarded. A log leaves the journal before any change other than an append, so a replay never restores
- * removed bytes. Whenever the journal cannot accept a sync request, the log syncs its segment directly.
+ * is full or a member has to leave. A checkpoint (paced-segment-syncs.ts) follows: every member syncs its segment, and
+ * only then are the frames discarded. A log leaves the journal before any change other than an append, so a replay
+ * never restores removed bytes. Whenever the journal cannot accept a sync request, the log syncs its segment directly.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { isExhausted, isFull } from "../../../platform/world/disk.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import { never } from "../../../platform/world/lifetime.js";
-import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
+import { never } from "../../../platform/world/halt-guard.js";
+import { SlowSyncs } from "../../../platform/world/slow-fsync-tracker.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
-import { Checkpoint } from "./checkpoint.js";
+import { Checkpoint } from "./paced-segment-syncs.js";
 import { SpaceReservation } from "./space-reservation.js";
 import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";

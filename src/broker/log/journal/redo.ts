@@ -7,12 +7,12 @@ import { asBuffer } from "../../../platform/base/bytes.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { listPartitionDirectories } from "../directory/unrecovered-logs.js";
 import { JOURNAL_HALVES, JOURNAL_SPACE, LOST } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
-import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
+import { whyForeign, type SegmentWrite } from "./replaced-segment-detection.js";
 import { decodeJournal, isAnyCorrupt, type FoundJournal, type Redo } from "./journal-format.js";
 
 const CONCURRENT_FILES = 8;

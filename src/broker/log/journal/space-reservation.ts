@@ -4,7 +4,7 @@
  * filled the disk, so a ballast file occupies as much space as the logs may buffer.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
-import { Ballast } from "../../../platform/world/ballast.js";
+import { Ballast } from "../../../platform/world/disk-space-reserve.js";
 import { JOURNAL_SPACE } from "../files/file-names.js";
 import type { JournalServices } from "./journal-file.js";
 

@@ -6,9 +6,9 @@ import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import type { PacedJob } from "../pace/background-io-pacer.js";
 import type { PartitionLog } from "../partition-log.js";
-import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
 import { planCopyInSteps, type CopyPlan, type FileState } from "./plan-copy.js";
-import { MoveEnded, type MoveDirectory } from "./move-directory.js";
+import { MoveEnded, type MoveDirectory } from "./offline-directory-guard.js";
 
 /** Writes are small because the same thread serves clients. */
 const WRITE_BYTES = 256 * 1024;

@@ -10,21 +10,21 @@
  *   3       switch to the copy, remove its marker, and resume the writer      the copy, which has no marker
  *   4       delete the original                                               the copy
  *
- * Each step is durable before the next begins, and finish-moves.ts cleans up after a crash. No directory is renamed
- * while the log uses it.
+ * Each step is durable before the next begins, and recover-interrupted-moves.ts cleans up after a crash. No directory
+ * is renamed while the log uses it.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { isFull } from "../../../platform/world/disk.js";
 import { tryRenameDirectory } from "../../../platform/world/move-directory.js";
-import { CompactedMark } from "../compact/compacted-mark.js";
+import { CompactedMark } from "../compact/compacted-offset-checkpoint.js";
 import { isDeleted, segmentName } from "../files/file-names.js";
 import { writeMarkerFile, writeSmallFile } from "../files/small-files.js";
-import { KEEP_UP } from "../pace/background-io-pace.js";
+import { KEEP_UP } from "../pace/background-io-pacing-rules.js";
 import { PacedJob } from "../pace/background-io-pacer.js";
 import type { PartitionLog } from "../partition-log.js";
 import { DirectoryCopy, type Pace } from "./directory-copy.js";
 import { futureName, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
-import { MoveEnded, type MoveDirectory } from "./move-directory.js";
+import { MoveEnded, type MoveDirectory } from "./offline-directory-guard.js";
 
 /** The writer is paused for the final copy once this few bytes remain, or a pass takes at most `SHORT_PASS_MS`. */
 const REST_MAX_BYTES = 4 * 1024 * 1024;

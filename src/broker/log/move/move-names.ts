@@ -1,7 +1,7 @@
 /** The file and directory names used while a log moves between log directories. */
-import { uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
+import { uuidToBytes, type Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import { retirePartitionDirectory } from "../directory/retire-partition-directory.js";
+import { retirePartitionDirectory } from "../directory/mark-stray-or-deleted.js";
 
 /**
  * Marker files for the copy and the original. An unmarked copy of the same log supersedes a marked one. The files are

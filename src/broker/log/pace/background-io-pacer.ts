@@ -1,8 +1,8 @@
-/** Observes the fsyncs of one log directory, and paces its background I/O as background-io-pace.ts decides. */
+/** Observes the fsyncs of one log directory, and paces its background I/O as background-io-pacing-rules.ts decides. */
 import type { Clock } from "../../../platform/world/clock.js";
-import { SyncTimes } from "../../../platform/world/slow-syncs.js";
-import type { DiskSpaceState } from "../directory/disk-space.js";
-import { FIRST_PACE, isDelayed, nextPace, nextQuietMs, STEP_MAX_BYTES } from "./background-io-pace.js";
+import { SyncTimes } from "../../../platform/world/slow-fsync-tracker.js";
+import type { DiskSpaceState } from "../directory/free-space-levels.js";
+import { FIRST_PACE, isDelayed, nextPace, nextQuietMs, STEP_MAX_BYTES } from "./background-io-pacing-rules.js";
 
 /** Pacing ends this long after the last fsync that an acknowledgement waited for. */
 export const IDLE_MS = 5_000;

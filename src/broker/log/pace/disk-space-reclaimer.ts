@@ -9,9 +9,9 @@
  */
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type PinnedFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
-import { STEP_MIN_BYTES } from "./background-io-pace.js";
+import { STEP_MIN_BYTES } from "./background-io-pacing-rules.js";
 import { PacedJob, type Pacer } from "./background-io-pacer.js";
 
 /** Each pinned file takes a descriptor. Beyond this limit, files are unlinked without pacing. */

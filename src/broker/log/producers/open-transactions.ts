@@ -2,7 +2,7 @@
  * Tracks a partition's open transactions, and ended ones whose marker is not committed yet: together they limit what a
  * read-committed reader may see.
  */
-import type { AbortedTransaction } from "./transactions.js";
+import type { AbortedTransaction } from "./aborted-transaction-index-format.js";
 
 /** A transaction whose marker is not committed yet, and could be lost if the leader fails. */
 export interface EndedTransaction {

@@ -1,10 +1,10 @@
 /**
  * A partition's idempotent producers: the last five batches of each, so that a retry gets the same response (KIP-98).
- * Leaders, followers and recovery all `apply` batches. Only a leader checks them first (batch-admission.ts).
+ * Leaders, followers and recovery all `apply` batches. Only a leader checks them first (sequence-and-epoch-checks.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Slice } from "../../../platform/world/time-slices.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { AppendError, LogSettings, ProducerState, TransactionEnd } from "../types.js";
 import { OpenTransactions } from "./open-transactions.js";
@@ -23,7 +23,7 @@ import {
   type CachedBatch,
   type Producer,
 } from "./producer-table.js";
-import type { AbortedTransaction, Marker } from "./transactions.js";
+import type { AbortedTransaction, Marker } from "./aborted-transaction-index-format.js";
 import { VerificationGuards } from "./verification-guards.js";
 
 export { CACHED_BATCHES, type CachedBatch, type Producer };

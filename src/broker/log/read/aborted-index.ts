@@ -12,9 +12,9 @@ import {
   encodeAborted,
   ENTRY_BYTES,
   type AbortedTransaction,
-} from "../producers/transactions.js";
+} from "../producers/aborted-transaction-index-format.js";
 import type { PageCache, PageTable } from "./index-page-cache.js";
-import type { Search } from "./search-runner.js";
+import type { Search } from "./sync-or-async-search.js";
 
 /** The estimated heap size of one decoded entry. */
 const HEAP_BYTES = 128;

@@ -1,5 +1,5 @@
 /** Records that stay in their segment until a socket has space for them, so that a slow reader holds no memory. */
-import { DEFERRED_MAX_BYTES, DeferredBytes } from "../../../platform/base/deferred-bytes.js";
+import { DEFERRED_MAX_BYTES, DeferredBytes } from "../../../platform/base/lazy-file-region.js";
 import { DiskFault, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import type { LogState } from "../log-state.js";
@@ -30,7 +30,7 @@ export class StoredRead {
     return !this.state.closed && this.state.cuts === this.#cuts;
   }
 
-  /** Whether the page cache probably has the records: see recent-writes.ts. */
+  /** Whether the page cache probably has the records: see page-cache-residency-estimate.ts. */
   get isCached(): boolean {
     const { state } = this;
     if (this.#generation === null) return state.isHot(this.plan.begin);

@@ -1,9 +1,9 @@
 /** Finds the aborted transactions of a range of offsets. Their markers may lie in any later segment. */
-import type { AbortedTransaction } from "../producers/transactions.js";
+import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
 import type { Segment } from "../segment.js";
 import { siblingPath } from "./index-files.js";
 import { segmentOf } from "./find-batch.js";
-import type { Search } from "./search-runner.js";
+import type { Search } from "./sync-or-async-search.js";
 
 /** Returns the aborted transactions that overlap [from, upTo), in marker order. */
 export function* findAborted(segments: readonly Segment[], from: number, upTo: number): Search<AbortedTransaction[]> {

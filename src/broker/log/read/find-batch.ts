@@ -2,7 +2,7 @@
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
-import type { Search } from "./search-runner.js";
+import type { Search } from "./sync-or-async-search.js";
 import type { BatchLocation } from "./read-position-cache.js";
 
 /** A walk that exceeds the index interval by this much shows that entries are missing or wrong. */

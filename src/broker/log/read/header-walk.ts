@@ -16,7 +16,7 @@ import {
 } from "../../../protocol/records/batch.js";
 import type { PooledFile } from "../files/file-pool.js";
 import { LogError } from "../types.js";
-import type { Search } from "./search-runner.js";
+import type { Search } from "./sync-or-async-search.js";
 
 /** Most walks cover one index interval. Reads grow with the number of steps. */
 const CHUNK_BYTES = { min: 8 * 1024, max: 256 * 1024 } as const;

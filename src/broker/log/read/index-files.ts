@@ -8,7 +8,7 @@ import type { Segment } from "../segment.js";
 import type { PageCache } from "./index-page-cache.js";
 import type { IndexSource, PagedIndex } from "./paged-index.js";
 import { AbortedIndex } from "./aborted-index.js";
-import type { AbortedTransaction } from "../producers/transactions.js";
+import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
 
 /**
  * A segment's unsaved index entries are written at this size. `tight` applies while the index cache is low on memory.

@@ -1,5 +1,5 @@
 /** An LRU cache of index pages, shared by all log directories of a node. */
-import type { MemoryShare } from "../../../platform/world/memory.js";
+import type { MemoryShare } from "../../../platform/world/memory-budget.js";
 
 /** The heap overhead of one cached page. */
 const OVERHEAD_BYTES = 640;

@@ -2,7 +2,7 @@
 import type { MaxCheck } from "../segment.js";
 import type { VerifiedHeaderWalk } from "./verified-header-walk.js";
 import type { IndexHit, PagedIndex } from "./paged-index.js";
-import { unlessCorrupt, type Search } from "./search-runner.js";
+import { unlessCorrupt, type Search } from "./sync-or-async-search.js";
 import type { TimeEntry } from "./time-index.js";
 
 /** A partial check skips to the last indexed batch after this many bytes. */

@@ -7,7 +7,7 @@
  */
 import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
 import type { PageCache, PageTable } from "./index-page-cache.js";
-import type { Search } from "./search-runner.js";
+import type { Search } from "./sync-or-async-search.js";
 import { TIME_ENTRY_BYTES, TimeIndex, type TimeEntry } from "./time-index.js";
 
 /** The last offset of a batch, and where the batch begins. */

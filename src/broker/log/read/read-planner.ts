@@ -1,13 +1,13 @@
 /** Plans reads of recent records immediately, and defers the planning of those that may have to wait for the disk. */
-import { offset } from "../../../platform/base/ids.js";
+import { offset } from "../../../platform/base/branded-id-types.js";
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
-import type { IndexChecks } from "./index-checks.js";
+import type { IndexChecks } from "./corrupt-index-rebuild.js";
 import { segmentOf } from "./find-batch.js";
-import { planNewest, planRead, type PlanOptions } from "./read-plan.js";
-import { StaleSearch } from "./search-runner.js";
-import { readLater } from "./log-reads.js";
+import { planNewest, planRead, type PlanOptions } from "./locate-batches-to-read.js";
+import { StaleSearch } from "./sync-or-async-search.js";
+import { readLater } from "./pooled-buffer-reads.js";
 
 /** The limit on synchronous reads per search, even in cached files. A huge `index.interval.bytes` can exceed it. */
 const HOT_READS_MAX = 64;

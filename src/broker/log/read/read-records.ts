@@ -1,14 +1,14 @@
 /** Executes a read plan: returns its records and aborted transactions, unless the log changes during the read. */
 import { bytesTotal } from "../../../platform/base/bytes.js";
-import type { Offset } from "../../../platform/base/ids.js";
-import { isPromise } from "../../../platform/base/cross-realm.js";
+import type { Offset } from "../../../platform/base/branded-id-types.js";
+import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
 import { DiskFault } from "../../../platform/world/disk.js";
-import type { Lease } from "../../../platform/world/memory-pool.js";
+import type { Lease } from "../../../platform/world/memory-backpressure-pool.js";
 import type { PartitionLog } from "../partition-log.js";
-import type { AbortedTransaction } from "../producers/transactions.js";
+import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 import { findAborted } from "./find-aborted.js";
-import { StaleSearch } from "./search-runner.js";
+import { StaleSearch } from "./sync-or-async-search.js";
 import { StoredRead } from "./deferred-record-bytes.js";
 
 type Read = ReadRecords | typeof INTERRUPTED;

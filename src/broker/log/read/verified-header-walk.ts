@@ -10,7 +10,7 @@ import { LogError } from "../types.js";
 import { HeaderWalk } from "./header-walk.js";
 import type { IndexFiles } from "./index-files.js";
 import type { OffsetEntry } from "./paged-index.js";
-import { unlessCorrupt, type Search } from "./search-runner.js";
+import { unlessCorrupt, type Search } from "./sync-or-async-search.js";
 import type { TimeEntry } from "./time-index.js";
 
 export type WalkedSegment = Readonly<Pick<Segment, "base" | "next" | "file" | "written" | "offsets">>;

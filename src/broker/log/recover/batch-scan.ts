@@ -14,7 +14,7 @@ import {
 } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
 import type { Segment } from "../segment.js";
 
 /** Many scans end after a few batches, so reads start small and grow. */

@@ -14,7 +14,7 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
-import { assembleBatch } from "../../../protocol/records/builder.js";
+import { assembleBatch } from "../../../protocol/records/batch-builder.js";
 import { LogError } from "../types.js";
 
 export interface CorruptRange {

@@ -4,16 +4,16 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { classifyBadBatch } from "./bad-batch.js";
+import { classifyBadBatch } from "./torn-tail-or-corruption.js";
 import { placeholderFor, type CorruptRange } from "./corrupt-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
-import { abortedBelow, indexedPrefix } from "./resume-indexing.js";
+import { abortedBelow, indexedPrefix } from "./reindex-start-position.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
-import { readMarker } from "../producers/transactions.js";
+import { readMarker } from "../producers/aborted-transaction-index-format.js";
 import { AbortedIndex } from "../read/aborted-index.js";
 
 /** The state below the first scanned offset; the scan updates it. */

@@ -2,7 +2,7 @@
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 
 /** Copies [from, to) of a file to `path`, or to the next free name. Durable when it resolves. */

@@ -10,7 +10,7 @@
  * repeats it. A log with a corrupt range is fully scanned at each startup, until those batches are refetched
  * (delete/truncation.ts) or the log start offset passes them.
  */
-import { offset } from "../../../platform/base/ids.js";
+import { offset } from "../../../platform/base/branded-id-types.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
@@ -18,13 +18,13 @@ import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Scanned } from "./log-scan.js";
 import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
 import { Producers } from "../producers/producer-state.js";
-import { loadAborted, loadSnapshot, trustedIndex } from "./rebuild.js";
+import { loadAborted, loadSnapshot, trustedIndex } from "./rebuild-producers-and-transactions.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
-import { replaceByCopy } from "../files/hard-linked-file.js";
+import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
-import { RecoveryDirectory } from "./recovery-directory.js";
+import { RecoveryDirectory } from "./partition-directory-files.js";
 import {
   planRecovery,
   planScan,

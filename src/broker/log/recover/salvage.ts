@@ -14,18 +14,18 @@ import {
   stampBase,
 } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import { assembleBatch } from "../../../protocol/records/builder.js";
+import { assembleBatch } from "../../../protocol/records/batch-builder.js";
 import { CleanedSegment } from "../compact/cleaned-segment.js";
 import type { CompactionParts } from "../compact/types.js";
 import { swapIn } from "../compact/swap.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
-import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
 import type { Segment } from "../segment.js";
-import { classifyBadBatch } from "./bad-batch.js";
+import { classifyBadBatch } from "./torn-tail-or-corruption.js";
 import { wholeBatchAt } from "./batch-scan.js";
 import type { CorruptRange } from "./corrupt-range.js";
-import { scanIntact } from "./intact-scan.js";
+import { scanIntact } from "./find-first-corrupt-batch.js";
 import { quarantine } from "./quarantine.js";
 import { findAborted } from "../read/find-aborted.js";
 

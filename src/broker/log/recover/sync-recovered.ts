@@ -1,7 +1,7 @@
 /**
  * Syncs a recovered log. If the sync fails, startup fails, and the kernel may mark the unwritten pages clean. The next
  * startup would then read them from the page cache, and its sync would succeed without writing them. A marker
- * (mark-unsynced.ts) therefore makes that startup rewrite the pages before syncing.
+ * (disk-error-marker-file.ts) therefore makes that startup rewrite the pages before syncing.
  */
 import type { PooledFile } from "../files/file-pool.js";
 import { copyRange } from "./quarantine.js";

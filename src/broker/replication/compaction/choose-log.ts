@@ -1,6 +1,6 @@
 /** Chooses the log that is compacted next. */
 import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
-import type { SpaceLevel } from "../../log/directory/disk-space.js";
+import type { SpaceLevel } from "../../log/directory/free-space-levels.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 
 /**

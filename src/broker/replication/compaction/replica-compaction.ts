@@ -9,10 +9,10 @@
 import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { CompactionLimits, PassReport } from "../../log/compact/types.js";
 import { LogError } from "../../log/partition-log.js";
-import { expiryOf } from "../../../platform/world/expiry.js";
-import type { World } from "../../../platform/world/world.js";
+import { expiryOf } from "../../../platform/world/expiry-clocks.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { DeferredTask } from "../deferred-task.js";
-import { onCorruption } from "../leader/corruption.js";
+import { onCorruption } from "../leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
 import { chooseLog, minRatioOf } from "./choose-log.js";

@@ -1,9 +1,9 @@
 /** Describes each log directory, including its disk space and its logs, as plain data. */
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { SpaceLevel } from "../../log/directory/disk-space.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { SpaceLevel } from "../../log/directory/free-space-levels.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
-import type { DirectorySlot } from "./directory-slot.js";
+import type { DirectorySlot } from "./directory-state-and-placement.js";
 
 export interface DirectoryDescription {
   readonly path: string;

@@ -3,7 +3,7 @@
  * directory offline: its files are closed, its timers stop firing, and every `Disk` call throws a `DiskFault`. The disk
  * can then be unmounted, and no stale write reaches its replacement.
  */
-import { errorMessage } from "../../../platform/base/cross-realm.js";
+import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import {
   DiskFault,
   spaceOf,
@@ -12,7 +12,7 @@ import {
   type DiskLock,
   type PinnedFile,
 } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 
 export class DiskGuard {
   readonly world: World;

@@ -4,10 +4,10 @@
  * the loss. The report is a registration with a new broker epoch, so no leader mistakes the empty log for the old one
  * (KIP-903).
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
 import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
-import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 
 export interface OfflineReplica extends TopicIdPartition {
@@ -70,7 +70,7 @@ export function nextStep(
  * resume without committed records that may still be on another disk.
  *
  * A log is also missing if the broker crashed before creating it, so there must be evidence that a directory is gone:
- * the broker's own list, or the controller's marks (decide/missing-directories.ts).
+ * the broker's own list, or the controller's marks (decide/missing-log-directories.ts).
  */
 export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirectory: boolean): boolean {
   return wasLastEligible(p, self) && (hasRemovedDirectory || conditionOf(p, self) === "offline");

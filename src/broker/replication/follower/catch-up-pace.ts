@@ -1,16 +1,16 @@
 /**
  * Paces the fetches from one leader while all fetched partitions are catching up. Each response is one pacing step
- * (log/pace/background-io-pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them.
- * Redundancy has priority, so there is no pacing
+ * (log/pace/background-io-pacing-rules.ts). Partitions in tail replication do not use fetches, so a pause does not
+ * delay them. Redundancy has priority, so there is no pacing
  *
  *   - while a fetched partition is in sync, is about to join the ISR, or has too few in-sync replicas;
  *   - once a partition has failed to gain on its leader, until it has caught up;
  *   - once an under-replicated partition has been catching up for a minute, because a rolling restart waits for it.
  */
-import { replicationFactor } from "../../../controller/metadata/image.js";
+import { replicationFactor } from "../../../controller/metadata/image-interfaces.js";
 import type { BrokerDefaults } from "../../../controller/metadata/setting-layers.js";
 import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
-import { KEEP_UP } from "../../log/pace/background-io-pace.js";
+import { KEEP_UP } from "../../log/pace/background-io-pacing-rules.js";
 import { PacedJob } from "../../log/pace/background-io-pacer.js";
 import type { FetchReply } from "./fetch-messages.js";
 import type { FetchSessionParts } from "./fetch-session-handler.js";

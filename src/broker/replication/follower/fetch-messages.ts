@@ -1,11 +1,11 @@
 /** A follower's Fetch as plain data, and its conversion to and from Kafka's messages. */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Input } from "../../../protocol/wire/schema.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
 import { HEADER_BYTES, leaderEpochAt, baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../../protocol/records/batch.js";
 import type { LeaderReply } from "./fetch-response-rules.js";
-import { UNCOUNTED, type FetchPosition } from "./next-fetch.js";
+import { UNCOUNTED, type FetchPosition } from "./partition-fetch-readiness.js";
 
 export interface Listed {
   readonly topicId: Uuid;

@@ -2,18 +2,18 @@
  * The follower's side of its fetch session with one leader (KIP-227). The first request lists every partition, later
  * ones only those that have changed, so the cost of a fetch does not grow with the number of partitions.
  */
-import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
-import type { World } from "../../../platform/world/world.js";
+import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { Replica } from "../replica.js";
-import { takesRecords } from "./eligibility.js";
+import { takesRecords } from "./replica-electability-checks.js";
 import type { FollowerFetch, Listed } from "./fetch-messages.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import type { FollowerThrottle } from "../throttle.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { catchUpBytes } from "./link-limits.js";
-import { nextFetch, UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
+import { catchUpBytes } from "./adaptive-fetch-size-timeouts.js";
+import { nextFetch, UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./partition-fetch-readiness.js";
 import type { Tail } from "./tail.js";
 
 export interface FetchSessionParts {

@@ -6,27 +6,27 @@
  * count those offsets as acknowledged. Once a partition is in sync, tail.ts takes over on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
- *   (next-fetch.ts decides)                                  (fetch-response-rules.ts decides)
+ *   (partition-fetch-readiness.ts decides)                                  (fetch-response-rules.ts decides)
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
-import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import { isPromise } from "../../../platform/base/cross-realm.js";
+import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
 import { ProtocolError } from "../../../protocol/wire/frame.js";
-import { decodeDelivery } from "../../../protocol/wire/internal/tail-replication.js";
+import { decodeDelivery } from "../../../protocol/wire/internal/tail-replication-frames.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";
-import type { ReplicaSignal } from "../replica-signal.js";
+import type { ReplicaSignal } from "../replica-change-notifier.js";
 import type { Replica } from "../replica.js";
 import { CatchUpPace, type CatchUpParts } from "./catch-up-pace.js";
 import type { FetchReply, PartitionReply } from "./fetch-messages.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { FetchSessionHandler } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
-import { DeliveredBytes, PeerTimeouts } from "./link-limits.js";
-import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
+import { DeliveredBytes, PeerTimeouts } from "./adaptive-fetch-size-timeouts.js";
+import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./partition-fetch-readiness.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
 import { Tail } from "./tail.js";

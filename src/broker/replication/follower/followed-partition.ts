@@ -1,10 +1,10 @@
 /** The fetcher's state of one partition: its delay after a failure, and its pending sync. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Logger } from "../../../platform/world/logger.js";
-import type { ReplicaSignal } from "../replica-signal.js";
+import type { ReplicaSignal } from "../replica-change-notifier.js";
 import type { Replica, Role } from "../replica.js";
-import type { InFlight } from "../tail-window.js";
-import type { FetchPosition } from "./next-fetch.js";
+import type { InFlight } from "../push-flow-control-window.js";
+import type { FetchPosition } from "./partition-fetch-readiness.js";
 import { WriteBacklog } from "./write-backlog.js";
 
 /** How long a partition is omitted from fetches after the leader rejected it or its records could not be appended. */

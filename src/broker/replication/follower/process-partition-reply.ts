@@ -2,17 +2,17 @@
  * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates,
  * quarantines corrupt batches, or resets the log.
  */
-import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/ids.js";
-import type { World } from "../../../platform/world/world.js";
+import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/branded-id-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { baseOffsetAt, isIntact, lastOffsetAt, splitBatches } from "../../../protocol/records/batch.js";
 import { LogError, type PartitionLog } from "../../log/partition-log.js";
 import type { Replica } from "../replica.js";
-import { isElectable, newestLeaderEpoch, takesRecords } from "./eligibility.js";
+import { isElectable, newestLeaderEpoch, takesRecords } from "./replica-electability-checks.js";
 import type { PartitionReply } from "./fetch-messages.js";
 import type { FetchSessionParts } from "./fetch-session-handler.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import { onReply, type FollowerLog } from "./fetch-response-rules.js";
-import type { FetchPosition } from "./next-fetch.js";
+import type { FetchPosition } from "./partition-fetch-readiness.js";
 
 /**
  * What the next fetch waits for: a sync, a truncation, or nothing. "delay" leaves the partition out of fetches for a

@@ -4,15 +4,15 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
-import { type ClientSoftware, handshake } from "../../../client/connection/handshake.js";
+import { type ClientSoftware, handshake } from "../../../client/connection/api-versions-handshake.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
-import type { Input, Message } from "../../../protocol/wire/schema.js";
+import type { Input, Message } from "../../../protocol/wire/message-declaration-dsl.js";
 import { NetworkFault } from "../../../platform/world/network.js";
-import type { TlsClientOptions } from "../../../platform/world/tls.js";
-import type { World } from "../../../platform/world/world.js";
+import type { TlsClientOptions } from "../../../platform/world/tls-option-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { fromMessage, toMessage, type FetchReply, type FollowerFetch } from "./fetch-messages.js";
-import { FIRST_RESPONSE_BYTES, nextResponseBytes } from "./link-limits.js";
+import { FIRST_RESPONSE_BYTES, nextResponseBytes } from "./adaptive-fetch-size-timeouts.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "./replica-handshake.js";
 
 export { ConnectionLost };

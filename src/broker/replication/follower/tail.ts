@@ -1,13 +1,14 @@
 /**
  * The follower's side of tail replication, for partitions that are in sync with their leader in a known epoch. The
- * follower reports (slot, synced end) and grants a window of bytes. The leader (leader/tail-feed.ts) delivers (slot,
- * high watermark, records) within that window, so records arrive and are appended while earlier ones are being synced.
+ * follower reports (slot, synced end) and grants a window of bytes. The leader (leader/push-records-to-follower.ts)
+ * delivers (slot, high watermark, records) within that window, so records arrive and are appended while earlier ones
+ * are being synced.
  *
  *   Fetch (fetcher.ts) ──caught up, in the ISR──▶ slot ──anything but records that follow our end──▶ Fetch
  */
 import { assert } from "../../../platform/base/assert.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { LogError } from "../../log/partition-log.js";
 import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../controller/metadata/records.js";
 import {
@@ -15,14 +16,14 @@ import {
   WINDOW_VERSION,
   type TailDelivery,
   type TailReport,
-} from "../../../protocol/wire/internal/tail-replication.js";
-import type { World } from "../../../platform/world/world.js";
+} from "../../../protocol/wire/internal/tail-replication-frames.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
-import { InFlight, type TailWindow } from "../tail-window.js";
-import { takesRecords } from "./eligibility.js";
+import { InFlight, type TailWindow } from "../push-flow-control-window.js";
+import { takesRecords } from "./replica-electability-checks.js";
 import type { FollowedPartition, TailSlot } from "./followed-partition.js";
-import type { FetchPosition } from "./next-fetch.js";
+import type { FetchPosition } from "./partition-fetch-readiness.js";
 
 /** A detached partition uses Fetch for at least this long, so that it does not flap if two brokers disagree. */
 const DETACHED_MS = 200;

@@ -1,5 +1,5 @@
 /** Bounds the fetched records that wait in memory for a disk that is slower than the link. */
-import type { MemoryShare } from "../../../platform/world/memory.js";
+import type { MemoryShare } from "../../../platform/world/memory-budget.js";
 import type { PartitionLog } from "../../log/partition-log.js";
 
 /** The limit per leader. Above it, a partition is not fetched again until its queued records are written. */

@@ -1,9 +1,9 @@
 /** Records when each stage of a traced produce request was reached: written, synced, replicated. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import type { ReplicaSignal } from "../replica-signal.js";
+import type { ReplicaSignal } from "../replica-change-notifier.js";
 import type { Replica } from "../replica.js";
-import { maximalIsr } from "./leader-view.js";
+import { maximalIsr } from "./isr-and-watermark-rules.js";
 
 /** One partition's stage times. A time is Infinity until the stage is reached, or 0 if the request skips the stage. */
 export interface AppendStages {

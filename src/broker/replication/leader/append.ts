@@ -2,34 +2,39 @@
  * The leader's handling of produced batches: validates and appends them, then waits until they are replicated as `acks`
  * requires (docs/concepts/guarantees.md).
  */
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import type { Eventually, Later } from "../../../platform/base/later-value.js";
-import { isPromise } from "../../../platform/base/cross-realm.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import type { Eventually, Later } from "../../../platform/base/synchronous-promise.js";
+import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { needsCodec, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
-import { requestValidator } from "../../../protocol/records/validate-job.js";
+import {
+  needsCodec,
+  validateProduce,
+  type ProduceRules,
+  type Validated,
+} from "../../../protocol/records/validate-produced-batch.js";
+import { requestValidator } from "../../../protocol/records/validation-worker-job.js";
 import { ValidationPool } from "../../../protocol/records/validation-pool.js";
-import type { World } from "../../../platform/world/world.js";
-import { fullBroker, diskFullMessage } from "../disks/disk-space-rules.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { fullBroker, diskFullMessage } from "../disks/low-space-write-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica, Role, TopicRules } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../request-types.js";
 import { schemasUnchecked } from "../schema-verifier.js";
-import { isFailure } from "../traffic-counters.js";
+import { isFailure } from "../topic-client-traffic-counters.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
-import type { ReplicaSignal } from "../replica-signal.js";
+import type { ReplicaSignal } from "../replica-change-notifier.js";
 import { isHandingOver } from "./leadership-handover.js";
 import { Isolation } from "./network-isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { failed, type Pending, rejected } from "./produce-outcome.js";
-import { ProducerAdmission } from "./producer-admission.js";
+import { ProducerAdmission } from "./new-producer-id-limits.js";
 import { idempotentHeader, RejectedSequences } from "./rejected-sequences.js";
-import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
+import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-verification-gate.js";
 
 export { failed };
 

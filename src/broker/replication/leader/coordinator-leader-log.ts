@@ -1,9 +1,14 @@
 /** The log in which a coordinator stores its state, usable while this broker is the partition's leader. */
 import { isCrowded } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
-import { epoch as toEpoch, offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+import {
+  epoch as toEpoch,
+  offset as toOffset,
+  type Epoch,
+  type Offset,
+} from "../../../platform/base/branded-id-types.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import {
   LogError,
@@ -12,16 +17,16 @@ import {
   type TransactionEnd,
   type VerificationGuard,
 } from "../../log/partition-log.js";
-import type { AbortedTransaction } from "../../log/producers/transactions.js";
-import { hasReserve } from "../disks/disk-space-rules.js";
+import type { AbortedTransaction } from "../../log/producers/aborted-transaction-index-format.js";
+import { hasReserve } from "../disks/low-space-write-rules.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
 import type { Outcome } from "../request-types.js";
 import type { Purgatory } from "../purgatory.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
 import { INTERRUPTED } from "../../log/read/read-records.js";
-import { isCorruption, onCorruption, readIntact } from "./corruption.js";
-import { verifyTransaction } from "./transaction-gate.js";
+import { isCorruption, onCorruption, readIntact } from "./corrupt-batch-read-handling.js";
+import { verifyTransaction } from "./transaction-verification-gate.js";
 
 /** The commit timeout for a coordinator's batch. It is long because resigning costs more than a client timeout. */
 const COMMIT_WAIT_MS = 24 * 3_600_000;
@@ -125,7 +130,7 @@ export class LedPartitionLog {
     if (this.leading) await this.directories.attend(log, log.raiseStart(to));
   }
 
-  /** Appends one batch (records/builder.ts). */
+  /** Appends one batch (records/batch-builder.ts). */
   append(batch: Uint8Array, guard: VerificationGuard | null = null): LeaderLogAppend {
     return this.#append((log, nowMs) =>
       log.appendAsLeader(batch, {

@@ -2,9 +2,9 @@
  * Handles DeleteRecords for one partition: durably advances the log start offset, and waits until every live or
  * electable replica has done the same. Otherwise, the deleted records could reappear after a leader change (KIP-107).
  */
-import { offset as toOffset, type NodeId } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FoundLeader } from "../local-replicas.js";

@@ -6,15 +6,15 @@
  *   follower progress ──▶ consider ──▶ queue ──▶ batched call ──▶ applied │ rejected: back off │ unknown: requeue
  *   leader append ──────▶ behind ──lag deadline──▶ consider
  */
-import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
-import { epoch as toEpoch, type NodeId } from "../../../platform/base/ids.js";
-import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/coordination.js";
+import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
+import { epoch as toEpoch, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/broker-facing-interface.js";
 import { mayJoin } from "../../../controller/coordination/decide/replica-disk-conditions.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
-import { unreachableMs } from "../../../controller/coordination/peer-reports.js";
+import { unreachableMs } from "../../../controller/coordination/peer-health-reports.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import {
   lagDeadlineMs,
   onProposalRejected,
@@ -23,11 +23,11 @@ import {
   settleIsr,
   updateJoining,
   wantedIsr,
-} from "./leader-view.js";
-import type { IsrRules, LeaderView } from "./leader-view.js";
+} from "./isr-and-watermark-rules.js";
+import type { IsrRules, LeaderView } from "./isr-and-watermark-rules.js";
 import { updateDrain, wantedHandover, type Handover, type SuccessorRules } from "./leadership-handover.js";
 import type { Replica } from "../replica.js";
-import { countIsrChange } from "../traffic-counters.js";
+import { countIsrChange } from "../topic-client-traffic-counters.js";
 
 const BATCH_MAX = 1_000;
 /** The maximum number of calls in flight. The controller client enforces each call's timeout. */

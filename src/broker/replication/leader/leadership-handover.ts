@@ -9,10 +9,10 @@
  *
  * A handover loses no acknowledged record: the successor has all committed records and all acks=1 records.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
-import type { LeaderView } from "./leader-view.js";
+import type { LeaderView } from "./isr-and-watermark-rules.js";
 
 /**
  * How long connections must fail before a leader counts as unreachable. This is longer than a network glitch, but

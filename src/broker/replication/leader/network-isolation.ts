@@ -3,9 +3,9 @@
  * fetches the pending records. Another broker is probably the leader by then, so produce requests are rejected. Both
  * conditions must hold, and safety does not depend on this detection.
  */
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
 

@@ -1,12 +1,12 @@
 /** Handles ListOffsets and OffsetForLeaderEpoch for one partition on its leader. */
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
-import type { Epoch } from "../../../platform/base/ids.js";
-import type { World } from "../../../platform/world/world.js";
+import type { Epoch } from "../../../platform/base/branded-id-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError } from "../../log/types.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Isolation } from "../request-types.js";
-import { isCorruption, onCorruption } from "./corruption.js";
+import { isCorruption, onCorruption } from "./corrupt-batch-read-handling.js";
 
 export interface ListOffsetOptions {
   /** A time, or one of Kafka's special timestamps, which are negative. */

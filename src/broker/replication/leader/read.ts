@@ -1,12 +1,12 @@
 /** Serves fetches: finds each partition's available records within the KIP-74 size limits, and waits for `minBytes`. */
 import { isCrowded } from "../../../platform/world/disk.js";
-import { offset as toOffset, type NodeId, type Offset } from "../../../platform/base/ids.js";
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import { Later, type Eventually } from "../../../platform/base/later-value.js";
-import { isPromise } from "../../../platform/base/cross-realm.js";
+import { offset as toOffset, type NodeId, type Offset } from "../../../platform/base/branded-id-types.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { Later, type Eventually } from "../../../platform/base/synchronous-promise.js";
+import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
-import type { World } from "../../../platform/world/world.js";
-import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { isCorruption, onCorruption, readIntact, type Read } from "./corrupt-batch-read-handling.js";
 import {
   isAwaited,
   isCatchingUp,
@@ -14,15 +14,15 @@ import {
   onUnsyncedFetch,
   divergence,
   type Divergence,
-} from "./leader-view.js";
-import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./fetch-lookup.js";
+} from "./isr-and-watermark-rules.js";
+import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./fetch-results-and-completion.js";
 import type { FetchedPartition, FetchItem, FetchOptions, FetchOutcome, Lookup } from "../request-types.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { RackReads } from "../rack-reads.js";
 import type { Replica } from "../replica.js";
 import type { Throttle } from "../throttle.js";
-import { isFailure } from "../traffic-counters.js";
+import { isFailure } from "../topic-client-traffic-counters.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 
 /** The response's remaining byte budgets and the request state at the time a partition is looked up. */

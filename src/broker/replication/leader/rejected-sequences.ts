@@ -1,8 +1,8 @@
 /**
  * Remembers the first sequence of each producer that a partition rejected with a retriable error.
- * log/producers/batch-admission.ts uses it to keep later batches from overtaking the retry.
+ * log/producers/sequence-and-epoch-checks.ts uses it to keep later batches from overtaking the retry.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { precedes } from "../../log/producers/producer-state.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { HEADER_BYTES, MAGIC, readBatchHeader, type BatchHeader } from "../../../protocol/records/batch.js";

@@ -2,9 +2,9 @@
  * Leader handling for a partition whose data loss the operator has accepted (coordination/decide/accept-data-loss.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
-import type { Epoch } from "../../../platform/base/ids.js";
+import type { Epoch } from "../../../platform/base/branded-id-types.js";
 import { emptyBatches } from "../../log/recover/salvage.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { Replica } from "../replica.js";
 
 /**

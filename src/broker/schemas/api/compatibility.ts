@@ -1,8 +1,8 @@
 /** Checks a schema against a subject's versions, according to the subject's compatibility level. */
-import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
-import type { Incompatibility } from "../../../protocol/schemas/format.js";
-import { configInForce } from "../state/settings.js";
-import type { Version } from "../state/state.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
+import type { Incompatibility } from "../../../protocol/schemas/schema-format-interface.js";
+import { configInForce } from "../state/effective-compatibility-and-mode.js";
+import type { Version } from "../state/in-memory-registry.js";
 import { checkValid, findText, type Posted, readPosted } from "./posted-schema.js";
 import { type ApiRequest, demand, flag, ok, throwVersionNotFound, versionNumber } from "./request.js";
 

@@ -1,8 +1,8 @@
 /** Deletes subjects and versions. A permanent deletion must follow a soft deletion, which keeps the id resolvable. */
 import { rejectCall } from "../errors.js";
 import type { RegistryRecord } from "../state/records.js";
-import { checkWritable } from "../state/settings.js";
-import type { RegistryState, Version } from "../state/state.js";
+import { checkWritable } from "../state/effective-compatibility-and-mode.js";
+import type { RegistryState, Version } from "../state/in-memory-registry.js";
 import {
   type RouteResult,
   type ApiRequest,

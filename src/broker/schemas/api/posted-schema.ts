@@ -1,8 +1,8 @@
 /** Reads the schema in a request body, and looks it up among a subject's versions. */
-import { SCHEMA_LIMITS } from "../../../protocol/schemas/format.js";
+import { SCHEMA_LIMITS } from "../../../protocol/schemas/schema-format-interface.js";
 import { REGISTRY_LIMITS } from "../limits.js";
-import type { Fingerprints } from "../parsing/job.js";
-import type { Candidate, PostedSchema } from "../parsing/parser.js";
+import type { Fingerprints } from "../parsing/parse-compare-worker-job.js";
+import type { Candidate, PostedSchema } from "../parsing/caching-parser-thread-client.js";
 import { rejectCall } from "../errors.js";
 import {
   canonical,
@@ -14,10 +14,10 @@ import {
   readReferences,
   type Reference,
   sortedReferences,
-} from "../state/content.js";
-import { importsOf, rejectReference } from "../state/imports.js";
-import { configInForce } from "../state/settings.js";
-import type { Version } from "../state/state.js";
+} from "../state/schema-content-and-hash.js";
+import { importsOf, rejectReference } from "../state/resolve-schema-references.js";
+import { configInForce } from "../state/effective-compatibility-and-mode.js";
+import type { Version } from "../state/in-memory-registry.js";
 import { versionProperty, withVersionProperty } from "../state/version-property.js";
 import { type ApiRequest, bodyOf, demand, flag, plainSubject } from "./request.js";
 import { checkSchemaFields } from "./unsupported.js";

@@ -1,10 +1,10 @@
 /** The routes that read subjects, versions and schemas. */
-import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
-import { fieldsOf } from "../../../protocol/schemas/unsupported.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
+import { fieldsOf } from "../../../protocol/schemas/unsupported-confluent-features.js";
 import { rejectCall } from "../errors.js";
-import type { JsonObject } from "../state/content.js";
-import { importsOf } from "../state/imports.js";
-import type { Version } from "../state/state.js";
+import type { JsonObject } from "../state/schema-content-and-hash.js";
+import { importsOf } from "../state/resolve-schema-references.js";
+import type { Version } from "../state/in-memory-registry.js";
 import {
   type RouteResult,
   type ApiRequest,

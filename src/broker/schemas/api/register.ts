@@ -2,13 +2,13 @@
  * Registers and looks up schemas. A registration first looks for an existing version, then checks the mode, validity
  * and compatibility, and finally assigns the version and id.
  */
-import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
 import { HIGHEST_NUMBER } from "../limits.js";
 import { rejectCall } from "../errors.js";
-import { canonical, guidOf, isSameContent } from "../state/content.js";
-import { rejectReference } from "../state/imports.js";
-import { checkWritable, modeInForce } from "../state/settings.js";
-import type { RegistryState, Version } from "../state/state.js";
+import { canonical, guidOf, isSameContent } from "../state/schema-content-and-hash.js";
+import { rejectReference } from "../state/resolve-schema-references.js";
+import { checkWritable, modeInForce } from "../state/effective-compatibility-and-mode.js";
+import type { RegistryState, Version } from "../state/in-memory-registry.js";
 import { withVersionProperty } from "../state/version-property.js";
 import { incompatibilities } from "./compatibility.js";
 import {

@@ -1,15 +1,15 @@
 /** The request type for route handlers, and shared helpers that read its parameters and body. */
 import type { Slices } from "../../../platform/world/time-slices.js";
-import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
-import { isInContext } from "../../../protocol/schemas/unsupported.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
+import { isInContext } from "../../../protocol/schemas/unsupported-confluent-features.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
-import type { SchemaParser } from "../parsing/parser.js";
-import type { PendingCall } from "../call-queue.js";
+import type { SchemaParser } from "../parsing/caching-parser-thread-client.js";
+import type { PendingCall } from "../pending-request-queue.js";
 import { rejectCall } from "../errors.js";
-import type { RegistryAction, Rights } from "../registry.js";
-import { type JsonObject, parseObject } from "../state/content.js";
+import type { RegistryAction, Rights } from "../registry-interfaces.js";
+import { type JsonObject, parseObject } from "../state/schema-content-and-hash.js";
 import type { RegistryRecord } from "../state/records.js";
-import type { RegistryState, Version } from "../state/state.js";
+import type { RegistryState, Version } from "../state/in-memory-registry.js";
 
 export interface Decision {
   readonly records: readonly RegistryRecord[];

@@ -1,12 +1,12 @@
 /** The routing table of Confluent's REST API. */
-import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
+import { SCHEMA_TYPES } from "../../../protocol/schemas/schema-format-interface.js";
 import { rejectCall } from "../errors.js";
 import { checkCompatibility } from "./compatibility.js";
 import { deleteSubject, deleteVersion } from "./delete.js";
 import * as reads from "./reads.js";
 import { lookUp, register } from "./register.js";
 import { type RouteResult, type ApiRequest, ok, plainSubject } from "./request.js";
-import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from "./settings.js";
+import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from "./config-and-mode-routes.js";
 import { checkParameters } from "./unsupported.js";
 
 type Handler = (request: ApiRequest, ...parameters: string[]) => RouteResult;

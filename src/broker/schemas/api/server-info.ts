@@ -1,5 +1,5 @@
 /** The routes under /v1/metadata. They need no registry state, so every broker handles them locally. */
-import type { RegistryCall, RegistryResponse } from "../../../protocol/schemas/registry-call.js";
+import type { RegistryCall, RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
 import { ok } from "./request.js";
 
 /** @returns null for any other call */

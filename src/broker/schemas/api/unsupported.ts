@@ -7,12 +7,12 @@ import {
   rulesOf,
   UNSUPPORTED_SETTINGS,
   unsupportedSettings,
-} from "../../../protocol/schemas/unsupported.js";
+} from "../../../protocol/schemas/unsupported-confluent-features.js";
 import { rejectCall } from "../errors.js";
-import { canonical, type Content, type JsonObject } from "../state/content.js";
-import { importsOf } from "../state/imports.js";
-import { unsupportedInForce } from "../state/settings.js";
-import type { RegistryState, Version } from "../state/state.js";
+import { canonical, type Content, type JsonObject } from "../state/schema-content-and-hash.js";
+import { importsOf } from "../state/resolve-schema-references.js";
+import { unsupportedInForce } from "../state/effective-compatibility-and-mode.js";
+import type { RegistryState, Version } from "../state/in-memory-registry.js";
 
 /**
  * Only these parameters are rejected. Parameters unknown to Confluent are ignored, since released clients send some.

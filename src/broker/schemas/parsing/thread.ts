@@ -1,10 +1,10 @@
 /** The parser thread. It starts on the first request, and stops when it is idle or a job times out. */
 import { WORKER_ENDED } from "../../../platform/world/worker-failure.js";
-import { errorCode, errorMessage } from "../../../platform/base/cross-realm.js";
+import { errorCode, errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { OwnWorker, World } from "../../../platform/world/world.js";
+import type { OwnWorker, World } from "../../../platform/world/side-effects-interface.js";
 import { memoryLimits, REGISTRY_LIMITS } from "../limits.js";
-import { CallQueue, type PendingCall } from "../call-queue.js";
+import { CallQueue, type PendingCall } from "../pending-request-queue.js";
 import { RegistryRejection } from "../errors.js";
 import {
   type Compared,
@@ -13,8 +13,8 @@ import {
   type Printed,
   type PrintQuestion,
   SCHEMA_JOB,
-} from "./job.js";
-import { pack, unpack } from "./message.js";
+} from "./parse-compare-worker-job.js";
+import { pack, unpack } from "./thread-message-encoding.js";
 
 const IDLE_MS = 60_000;
 

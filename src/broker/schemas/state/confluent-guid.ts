@@ -2,8 +2,8 @@
  * Computes the GUID that Confluent's registry gives a schema with metadata or rules. Confluent does not store it, but
  * record headers carry it. Kontiki's own GUID for such a schema differs and is in headers too, so both are indexed.
  */
-import { fieldsOf, itemsOf, rulesOf } from "../../../protocol/schemas/unsupported.js";
-import { asGuid, type Content, hashText, type JsonObject } from "./content.js";
+import { fieldsOf, itemsOf, rulesOf } from "../../../protocol/schemas/unsupported-confluent-features.js";
+import { asGuid, type Content, hashText, type JsonObject } from "./schema-content-and-hash.js";
 
 const PRESENT = "\u0001";
 

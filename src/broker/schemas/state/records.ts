@@ -11,7 +11,7 @@ import {
   type JsonObject,
   parseObject,
   readReferences,
-} from "./content.js";
+} from "./schema-content-and-hash.js";
 
 /** One version of a subject. */
 export interface SchemaValue {

@@ -1,6 +1,6 @@
 /** The metadata property `confluent:version`. Where a schema has it, the registry sets it to the schema's version. */
-import { fieldsOf } from "../../../protocol/schemas/unsupported.js";
-import type { JsonObject } from "./content.js";
+import { fieldsOf } from "../../../protocol/schemas/unsupported-confluent-features.js";
+import type { JsonObject } from "./schema-content-and-hash.js";
 
 const NAME = "confluent:version";
 

@@ -5,17 +5,17 @@
  * Topics and groups are omitted without DESCRIBE on them, and disks without DESCRIBE on the cluster. With the latter,
  * the traffic for all topics is the broker's total.
  */
-import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import { SPANS } from "../../../platform/base/counter-history.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { partitionFields } from "../metadata-fields.js";
-import { handler } from "../handler.js";
-import type { BrokerServices } from "../services.js";
-import { describeGroups } from "./groups.js";
-import { describeLogs, describeTraffic } from "./logs.js";
-import { ActivityScan } from "./activity-scan.js";
+import { partitionFields } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
+import { describeGroups } from "./describe-groups-and-offsets.js";
+import { describeLogs, describeTraffic } from "./partition-sizes-and-traffic.js";
+import { ActivityScan } from "./authorized-topic-group-scan.js";
 
 export const describeActivity = handler("DescribeActivity", async (services, request, context) => {
   if (!["", ...Object.keys(SPANS)].includes(request.span)) return { body: { errorCode: errorCode("INVALID_REQUEST") } };

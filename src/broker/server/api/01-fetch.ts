@@ -17,18 +17,18 @@
  * Not supported: tiered storage offsets (v14, KIP-405), and the KRaft fields of v12, v17 and v18, because Kontiki's
  * metadata quorum uses a separate protocol.
  */
-import { nodeId } from "../../../platform/base/ids.js";
-import { andThen, type Eventually } from "../../../platform/base/later-value.js";
+import { nodeId } from "../../../platform/base/branded-id-types.js";
+import { andThen, type Eventually } from "../../../platform/base/synchronous-promise.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
 import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/request-types.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
 import { fetchBody, hasChanges, rememberSent, rejectFetch, type FetchResult, type Found } from "../fetch/response.js";
 import type { SessionPartition } from "../fetch/sessions.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { provesReplica } from "../peers/node-authentication.js";
 import type { RequestContext } from "../request-context.js";
-import type { FetchServices } from "../services.js";
+import type { FetchServices } from "../api-handler-dependencies.js";
 
 const IDLE_MAX = "kontiki.fetch.idle.max.ms";
 const BROKER_EPOCH_SINCE = 15;

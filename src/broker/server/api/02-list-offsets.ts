@@ -12,7 +12,7 @@
  * Not supported: version 0, which Kafka 4 also removed (KIP-896), and tiered storage lookups, which return no offset.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 /** The first version with each special timestamp. */
 const SPECIAL_SINCE: ReadonlyMap<bigint, number> = new Map([

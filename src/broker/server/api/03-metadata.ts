@@ -14,17 +14,17 @@
  * Needs DESCRIBE on each topic. Auto-creation needs CREATE on the topic or the cluster. Without DESCRIBE a topic is
  * omitted from a list of all topics, and denied if the request names it, whether it exists or not.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
-import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage, TopicImage } from "../../../controller/metadata/image-interfaces.js";
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
-import type { Input } from "../../../protocol/wire/schema.js";
-import { authorizedOnCluster, authorizedOperations } from "../access.js";
-import { brokersOn, controllerOf, isTopicName, partitionFields } from "../metadata-fields.js";
-import { handler } from "../handler.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import { authorizedOnCluster, authorizedOperations } from "../shared-authorization-checks.js";
+import { brokersOn, controllerOf, isTopicName, partitionFields } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 type Body = Input<typeof MetadataResponse>;
 type Topic = NonNullable<Body["topics"]>[number];

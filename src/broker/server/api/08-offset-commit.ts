@@ -11,9 +11,9 @@
  * Not supported: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
-import { commitOffsets, commitResponse } from "./committed-offsets.js";
-import { namedTopic } from "./named-topic.js";
+import { handler } from "../api-handler-wrapper.js";
+import { commitOffsets, commitResponse } from "./offset-commit-helpers.js";
+import { namedTopic } from "./resolve-offset-request-topic.js";
 
 export const offsetCommit = handler("OffsetCommit", async (services, request, context) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: generation, topics } = request;

@@ -11,17 +11,17 @@
  * Needs DESCRIBE on each group and topic. A list of all topics omits those that the client may not describe.
  * Not supported: version 0, which Kafka 4 also removed (KIP-896).
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { LongList } from "../../../protocol/wire/long-response-list.js";
 import { OffsetFetchResponse, type OffsetFetchRequest } from "../../../protocol/wire/messages/09-offset-fetch.js";
-import type { Input } from "../../../protocol/wire/schema.js";
-import { handler } from "../handler.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { ASK_AGAIN, eachGroup } from "./multi-group-requests.js";
-import { namedTopic } from "./named-topic.js";
+import { namedTopic } from "./resolve-offset-request-topic.js";
 
 type RequestedGroup = OffsetFetchRequest["groups"][number];
 type ResponseGroup = NonNullable<Input<typeof OffsetFetchResponse>["groups"]>[number];

@@ -10,11 +10,11 @@
 import { coordinatorUnknown, type CoordinatorLocation } from "../../shards/find-coordinator.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { parseKey } from "../../share/state/share-state.js";
-import { DENIED } from "../access.js";
-import { asDialled } from "../dialled-address.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { asDialled } from "../per-client-advertised-host.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import type { AllowedError } from "./transaction-errors.js";
 
 const GROUP = 0;

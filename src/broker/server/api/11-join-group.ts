@@ -14,9 +14,9 @@
 import { joinError, type JoinResponse } from "../../groups/classic/group.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { JoinGroupRequest } from "../../../protocol/wire/messages/11-join-group.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 const NO_BYTES = new Uint8Array(0);
 

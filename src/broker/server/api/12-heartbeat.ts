@@ -5,7 +5,7 @@
  * Needs READ on the group.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const heartbeat = handler("Heartbeat", (services, request, context) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request;

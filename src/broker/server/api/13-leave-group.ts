@@ -7,7 +7,7 @@
  * Needs READ on the group.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const leaveGroup = handler("LeaveGroup", (services, request, context) => {
   const { groupId } = request;

@@ -8,7 +8,7 @@
  */
 import { syncError } from "../../groups/classic/group.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const syncGroup = handler("SyncGroup", async (services, request, context) => {
   const { groupId, protocolType, protocolName } = request;

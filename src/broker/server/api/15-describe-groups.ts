@@ -8,10 +8,10 @@
  * Needs DESCRIBE on each group.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { authorizedOperations } from "../access.js";
-import { handler } from "../handler.js";
+import { authorizedOperations } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { ASK_AGAIN, eachGroupId } from "./multi-group-requests.js";
 
 export const describeGroups = handler("DescribeGroups", async (services, request, context) => ({

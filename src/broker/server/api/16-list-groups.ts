@@ -11,7 +11,7 @@ import { errorCode } from "../../../protocol/wire/errors.js";
 import { LongList } from "../../../protocol/wire/long-response-list.js";
 import { ListGroupsResponse } from "../../../protocol/wire/messages/16-list-groups.js";
 import { NODE } from "../../../protocol/security/principal.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const listGroups = handler("ListGroups", (services, request, context) =>
   services.groups.listings.run(async () => {

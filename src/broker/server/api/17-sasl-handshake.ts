@@ -6,7 +6,7 @@
  * Needs no permission. It is served before authentication, and again when a client re-authenticates (KIP-368).
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const saslHandshake = handler("SaslHandshake", async (_services, { mechanism }, { connection, version }) => {
   if (connection.gate === null) return { body: { errorCode: errorCode("ILLEGAL_SASL_STATE") } };

@@ -9,13 +9,13 @@
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
-import { ADVERTISED } from "../../../protocol/wire/apis.js";
-import type { Input } from "../../../protocol/wire/schema.js";
-import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../broker-state.js";
-import { handler } from "../handler.js";
+import { ADVERTISED } from "../../../protocol/wire/supported-apis.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../api-versions-extra-fields.js";
+import { handler } from "../api-handler-wrapper.js";
 import { admitNode, nodeThatShows } from "../peers/node-authentication.js";
-import { short } from "../quotas/accounts.js";
-import { QUORUM_APIS } from "../quorum-apis.js";
+import { short } from "../quotas/client-usage-tracking.js";
+import { QUORUM_APIS } from "../raft-only-api-list.js";
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 

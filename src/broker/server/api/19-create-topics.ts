@@ -8,13 +8,13 @@
  *
  * Needs CREATE on the cluster or on each topic. The settings are returned with DESCRIBE_CONFIGS on the topic.
  */
-import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
-import type { AdminResult } from "../../../controller/coordination/admin.js";
+import { NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { AdminResult } from "../../../controller/coordination/admin-command-types.js";
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
-import type { Outcome } from "../admin.js";
-import { handler } from "../handler.js";
+import type { Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 import { CONFIG_SOURCE } from "../config-codes.js";
-import { alterTopics } from "./altered-topics.js";
+import { alterTopics } from "./create-topics-partitions-helpers.js";
 
 export const createTopics = handler("CreateTopics", async (services, request, context) => {
   const { validateOnly } = request;

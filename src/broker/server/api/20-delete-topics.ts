@@ -8,13 +8,13 @@
  * Needs DELETE on the cluster, or DELETE and DESCRIBE on each topic. Without DESCRIBE the response does not show
  * whether the topic exists.
  */
-import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorFields, type ErrorName } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { adminDeadline, resultAt, splitDuplicates, TOPIC_NAMED_TWICE, type Outcome } from "../admin.js";
-import { handler } from "../handler.js";
-import { chargePartitions, QUOTA_EXCEEDED } from "../quotas/mutations.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { adminDeadline, resultAt, splitDuplicates, TOPIC_NAMED_TWICE, type Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
+import { chargePartitions, QUOTA_EXCEEDED } from "../quotas/partition-mutation-quota.js";
 import type { RequestContext } from "../request-context.js";
 
 const DISABLED: Outcome = { error: "TOPIC_DELETION_DISABLED", message: "delete.topic.enable is false" };

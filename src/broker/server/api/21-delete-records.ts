@@ -5,8 +5,8 @@
  * Needs DELETE on each topic.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { adminDeadline } from "../admin.js";
-import { handler } from "../handler.js";
+import { adminDeadline } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const deleteRecords = handler("DeleteRecords", async (services, request, context) => {
   const timeoutMs = adminDeadline(request.timeoutMs);

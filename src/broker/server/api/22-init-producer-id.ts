@@ -13,9 +13,9 @@
  */
 import type { InitProducerIdRequest } from "../../../protocol/wire/messages/22-init-producer-id.js";
 import type { ProducerOutcome } from "../../transactions/requests.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const initProducerId = handler("InitProducerId", async (services, request, context) => {

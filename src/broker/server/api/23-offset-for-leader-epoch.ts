@@ -8,7 +8,7 @@
  * Not supported: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const offsetForLeaderEpoch = handler("OffsetForLeaderEpoch", (services, request, context) => {
   const isBroker = context.could("cluster-action", "cluster");

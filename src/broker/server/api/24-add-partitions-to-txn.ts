@@ -8,12 +8,12 @@
  * Versions 0-3 need WRITE on the transactional id and on each topic. Later versions need CLUSTER_ACTION or the session
  * token of another broker. Some clients send v4 and v5 too, and are served if they have CLUSTER_ACTION.
  */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { AddPartitionsToTxnRequest } from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
 import type { TopicPartition } from "../../transactions/transaction.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 const BATCHED_SINCE = 4;

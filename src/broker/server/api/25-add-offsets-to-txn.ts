@@ -6,12 +6,12 @@
  * Needs WRITE on the transactional id and READ on the group. Clients with EndTxn 5 or later do not send it: the group
  * coordinator adds the partition (KIP-890).
  */
-import { coordinatorPartition } from "../../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../../protocol/wire/partitioning-hashes.js";
 import type { AddOffsetsToTxnRequest } from "../../../protocol/wire/messages/25-add-offsets-to-txn.js";
 import { OFFSETS_TOPIC } from "../../groups/offsets-topic.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const addOffsetsToTxn = handler("AddOffsetsToTxn", async (services, request, context) => {

@@ -7,7 +7,7 @@
  *
  * Needs WRITE on the transactional id.
  */
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { codeOf } from "./transaction-errors.js";
 
 const EPOCH_RISES_SINCE = 5;

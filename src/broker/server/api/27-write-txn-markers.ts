@@ -13,8 +13,8 @@
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../../replication/replica-manager.js";
-import { handler } from "../handler.js";
-import { RESPONSE_WITHIN_MS } from "../peers/marker-links.js";
+import { handler } from "../api-handler-wrapper.js";
+import { RESPONSE_WITHIN_MS } from "../peers/transaction-marker-sender.js";
 
 type TransactionEnd = Parameters<ReplicaManager["endTransaction"]>[1];
 

@@ -10,9 +10,9 @@
  * Needs WRITE on the transactional id, READ on the group and on each topic.
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
-import { commitOffsets, commitResponse } from "./committed-offsets.js";
-import { allowedTopic } from "./named-topic.js";
+import { handler } from "../api-handler-wrapper.js";
+import { commitOffsets, commitResponse } from "./offset-commit-helpers.js";
+import { allowedTopic } from "./resolve-offset-request-topic.js";
 
 export const txnOffsetCommit = handler("TxnOffsetCommit", async (services, request, context) => {
   const { transactionalId, producerId, producerEpoch, groupId, memberId, generationId: generation, topics } = request;

@@ -7,8 +7,8 @@
  * Needs DESCRIBE on the cluster. A filter with unknown codes gets INVALID_REQUEST; Kafka closes the connection.
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
-import { handler } from "../handler.js";
+import { CLUSTER_DENIED, NO_AUTHORIZER } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import { entryFields, readFilter, resourceFields } from "./acl-conversion.js";
 
 export const describeAcls = handler("DescribeAcls", ({ authorizer: { rules } }, request, context) => {

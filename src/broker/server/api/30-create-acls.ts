@@ -7,9 +7,9 @@
  * Needs ALTER on the cluster.
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
+import { CLUSTER_DENIED, NO_AUTHORIZER } from "../shared-authorization-checks.js";
 import { alterRules } from "../alter-security.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { readRule } from "./acl-conversion.js";
 
 export const createAcls = handler("CreateAcls", async (services, request, context) => {

@@ -8,10 +8,10 @@
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { Acl } from "../../../protocol/security/acl/acl.js";
-import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
-import { DONE } from "../admin.js";
+import { CLUSTER_DENIED, NO_AUTHORIZER } from "../shared-authorization-checks.js";
+import { DONE } from "../admin-handler-helpers.js";
 import { alterRules } from "../alter-security.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { entryFields, readFilter, resourceFields } from "./acl-conversion.js";
 
 /** How long to wait for up-to-date metadata, because a filter may target an ACL that was just created. */

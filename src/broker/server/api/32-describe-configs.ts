@@ -6,7 +6,7 @@
  * Needs DESCRIBE_CONFIGS on each topic or group, and on the cluster for a broker's settings.
  * Not supported: the documentation text of settings (v3), and broker logger levels.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { CLIENT_METRICS_SETTINGS, clientMetricsValues } from "../../../controller/metadata/client-metrics-settings.js";
 import { GROUP_SETTINGS, groupSettingValues } from "../../../controller/metadata/group-settings.js";
 import type { SettingValue } from "../../../controller/metadata/setting-layers.js";
@@ -16,14 +16,14 @@ import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from "../../../protocol/wire/messages/32-describe-configs.js";
-import type { Input } from "../../../protocol/wire/schema.js";
-import { THIS_IS_BROKER } from "../../../platform/base/wire-phrases.js";
-import { configDenial } from "../access.js";
-import { isTopicName } from "../metadata-fields.js";
-import { handler } from "../handler.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import { THIS_IS_BROKER } from "../../../platform/base/stable-error-message-phrases.js";
+import { configDenial } from "../shared-authorization-checks.js";
+import { isTopicName } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 import { CONFIG_SOURCE, CONFIG_TYPE, configTypeOf } from "../config-codes.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 type Result = NonNullable<Input<typeof DescribeConfigsResponse>["results"]>[number];
 type Config = NonNullable<Result["configs"]>[number];

@@ -4,8 +4,8 @@
  *
  * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings.
  */
-import { handler } from "../handler.js";
-import { alterResources } from "./altered-configs.js";
+import { handler } from "../api-handler-wrapper.js";
+import { alterResources } from "./alter-configs-helpers.js";
 
 export const alterConfigs = handler("AlterConfigs", (services, { resources, validateOnly }, context) =>
   alterResources(

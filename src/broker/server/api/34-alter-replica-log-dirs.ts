@@ -6,7 +6,7 @@
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 const DENIED = { error: "CLUSTER_AUTHORIZATION_FAILED", message: null } as const;
 

@@ -9,12 +9,12 @@
  * take up space.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
-import type { EarlyDeletion } from "../../replication/disks/early-deletions.js";
-import { handler } from "../handler.js";
-import type { BrokerServices } from "../services.js";
+import type { EarlyDeletion } from "../../replication/disks/disk-pressure-deletion-history.js";
+import { handler } from "../api-handler-wrapper.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 type Named = { readonly topic: string; readonly partition: number };
 

@@ -7,7 +7,7 @@
  * Needs no permission. A failure is sent after `connection.failed.authentication.delay.ms`, and closes the connection.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const saslAuthenticate = handler("SaslAuthenticate", async (_services, { authBytes }, { connection }) => {
   if (connection.gate === null)

@@ -4,10 +4,10 @@
  *
  * Needs ALTER on each topic.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
-import { alterTopics } from "./altered-topics.js";
+import { handler } from "../api-handler-wrapper.js";
+import { alterTopics } from "./create-topics-partitions-helpers.js";
 
 export const createPartitions = handler("CreatePartitions", async (services, request, context) => {
   const { validateOnly } = request;

@@ -5,7 +5,7 @@
  * Needs DELETE on each group. A group that is named twice has one result.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { eachGroupId } from "./multi-group-requests.js";
 
 export const deleteGroups = handler("DeleteGroups", async (services, request, context) => {

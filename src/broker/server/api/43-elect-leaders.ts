@@ -6,11 +6,11 @@
  * Needs ALTER on the cluster.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { AdminReply } from "../../../controller/coordination/admin.js";
+import type { AdminReply } from "../../../controller/coordination/admin-command-types.js";
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { adminDeadline, resultAt } from "../admin.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { adminDeadline, resultAt } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const electLeaders = handler("ElectLeaders", async (services, request, context) => {
   const type =

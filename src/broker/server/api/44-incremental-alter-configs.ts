@@ -5,9 +5,9 @@
  * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings.
  * Not supported: changing broker logger levels.
  */
-import type { Outcome } from "../admin.js";
-import { handler } from "../handler.js";
-import { alterResources } from "./altered-configs.js";
+import type { Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
+import { alterResources } from "./alter-configs-helpers.js";
 
 const OPERATIONS = ["set", "delete", "append", "subtract"] as const;
 const NAMED_TWICE: Outcome = { error: "INVALID_REQUEST", message: "a setting is specified more than once" };

@@ -6,11 +6,11 @@
  *
  * Needs ALTER on the cluster.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { adminDeadline, DONE, resultAt, splitDuplicates, type Outcome } from "../admin.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { adminDeadline, DONE, resultAt, splitDuplicates, type Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 
 /**
  * Maximum partitions per controller command. Kafka's tool sends all partitions in one request, which must not delay

@@ -3,9 +3,9 @@
  *
  * Needs DESCRIBE on the cluster.
  */
-import type { TopicImage } from "../../../controller/metadata/image.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import type { TopicImage } from "../../../controller/metadata/image-interfaces.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const listPartitionReassignments = handler("ListPartitionReassignments", (services, request, context) => {
   if (!context.may("describe", "cluster")) return { body: CLUSTER_DENIED };

@@ -4,7 +4,7 @@
  * Needs DELETE on the group and READ on each topic.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const offsetDelete = handler("OffsetDelete", async (services, request, context) => {
   const { groupId } = request;

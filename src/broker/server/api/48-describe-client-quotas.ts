@@ -5,9 +5,9 @@
  * Needs DESCRIBE_CONFIGS on the cluster.
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { readFilter } from "../../../protocol/security/quotas/filter.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { readFilter } from "../../../protocol/security/quotas/describe-request-filter.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import { namedEntity, quotasIn } from "../quotas/stored-quotas.js";
 
 export const describeClientQuotas = handler("DescribeClientQuotas", (services, request, context) => {

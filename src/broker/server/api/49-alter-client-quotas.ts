@@ -4,14 +4,14 @@
  *
  * Needs ALTER_CONFIGS on the cluster. Unlike in Kafka, an entity of type ip has to be an address, not a host name.
  */
-import type { SecurityAlteration } from "../../../controller/coordination/admin.js";
+import type { SecurityAlteration } from "../../../controller/coordination/admin-command-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { AlterClientQuotasRequest } from "../../../protocol/wire/messages/49-alter-client-quotas.js";
 import { readOperations, readOwner } from "../../../protocol/security/quotas/alter-validation.js";
-import { DENIED } from "../access.js";
-import { alterEach, DONE, splitDuplicates, type Outcome, type Verdict } from "../admin.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { alterEach, DONE, splitDuplicates, type Outcome, type Verdict } from "../admin-handler-helpers.js";
 import { alterSecurity } from "../alter-security.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { storedEntry } from "../quotas/stored-quotas.js";
 
 type Entry = AlterClientQuotasRequest["entries"][number];

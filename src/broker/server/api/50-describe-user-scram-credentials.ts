@@ -6,8 +6,8 @@
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { readCredential, SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const describeUserScramCredentials = handler("DescribeUserScramCredentials", (services, request, context) => {
   if (!context.may("describe", "cluster")) return { body: CLUSTER_DENIED };

@@ -5,11 +5,11 @@
  *
  * Needs ALTER on the cluster. Authenticated connections stay open, for up to connections.max.reauth.ms.
  */
-import type { SecurityAlteration } from "../../../controller/coordination/admin.js";
+import type { SecurityAlteration } from "../../../controller/coordination/admin-command-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { AlterUserScramCredentialsRequest } from "../../../protocol/wire/messages/51-alter-user-scram-credentials.js";
-import { NAME_MAX_LENGTH } from "../../../protocol/security/sasl/exchange.js";
-import { SALT_SECRET } from "../../../protocol/security/sasl/users.js";
+import { NAME_MAX_LENGTH } from "../../../protocol/security/sasl/server-mechanism-interface.js";
+import { SALT_SECRET } from "../../../protocol/security/sasl/credential-lookup.js";
 import {
   credentialOf,
   credentialText,
@@ -18,9 +18,9 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
 } from "../../../protocol/security/scram.js";
-import { DENIED } from "../access.js";
-import type { Outcome } from "../admin.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import type { Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 import { alterSecurity } from "../alter-security.js";
 
 const SALT_MAX_BYTES = 1_024;

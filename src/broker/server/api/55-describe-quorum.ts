@@ -10,9 +10,9 @@
 import type { QuorumMember } from "../../../controller/coordination/quorum-administration.js";
 import { CLUSTER_METADATA_TOPIC } from "../../../controller/metadata/topic-name.js";
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { handler } from "../handler.js";
-import { NO_QUORUM } from "../quorum-apis.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
+import { NO_QUORUM } from "../raft-only-api-list.js";
 
 /** Short, because the response matters most when the quorum has no leader. Version 2 then reports why. */
 const DEADLINE_MS = 900;

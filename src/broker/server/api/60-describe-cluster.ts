@@ -7,9 +7,9 @@
  * Needs no permission. Without DESCRIBE on the cluster the list of authorized operations is empty.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { authorizedOnCluster } from "../access.js";
-import { brokersOn, controllerOf } from "../metadata-fields.js";
-import { handler } from "../handler.js";
+import { authorizedOnCluster } from "../shared-authorization-checks.js";
+import { brokersOn, controllerOf } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
 
 const BROKERS = 1;
 const CONTROLLERS = 2;

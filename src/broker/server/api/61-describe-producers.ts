@@ -5,7 +5,7 @@
  * Needs READ on each topic.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 /** Maximum producers per response. Beyond this limit, only producers with an open transaction are listed. */
 const LISTED_MAX = 10_000;

@@ -4,11 +4,11 @@
  *
  * Needs ALTER on the cluster.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { resultAt, type Outcome } from "../admin.js";
-import { handler } from "../handler.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { resultAt, type Outcome } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
 
 const WITHIN_MS = 10_000; // the request has no timeout of its own
 const TOO_OLD: Outcome = {

@@ -3,8 +3,8 @@
  * in the response; another broker of the cluster sees everything.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { handler } from "../handler.js";
-import type { BrokerServices } from "../services.js";
+import { handler } from "../api-handler-wrapper.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const describeTransactions = handler("DescribeTransactions", async (services, request, context) => {

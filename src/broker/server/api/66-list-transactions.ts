@@ -7,11 +7,11 @@
  * Lists the ids that the client may DESCRIBE; another broker of the cluster sees all. Unknown states in the filter are
  * returned, and match nothing.
  */
-import { EncodedList } from "../../../protocol/wire/encoded-list.js";
+import { EncodedList } from "../../../protocol/wire/incremental-array-encoder.js";
 import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { STATUS_NAMES } from "../../transactions/transaction.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 const KNOWN: ReadonlySet<string> = new Set(STATUS_NAMES);

@@ -8,14 +8,14 @@
  * Needs READ on the group, and DESCRIBE on the topics that it names. With a regular expression the member gets the
  * topics that it may describe.
  */
-import { listed, partitionsOf } from "../../groups/consumer/partitions.js";
+import { listed, partitionsOf } from "../../groups/consumer/partition-sets.js";
 import { reject, type Rejection } from "../../groups/member.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/wire/messages/68-consumer-group-heartbeat.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 /** The first feature level at which all nodes can read the records of these groups. */
 export const CONSUMER_GROUPS_LEVEL = 2;

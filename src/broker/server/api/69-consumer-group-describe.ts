@@ -9,10 +9,10 @@
  */
 import type { ConsumerGroupDescription, NamedPartitions } from "../../groups/consumer/describe.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { authorizedOperations, DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { authorizedOperations, DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { CONSUMER_GROUPS_LEVEL } from "./68-consumer-group-heartbeat.js";
 import { ASK_AGAIN, eachGroupId } from "./multi-group-requests.js";
 

@@ -5,9 +5,9 @@
  * Needs no permission. Unlike Kafka, it requests cumulative sums instead of deltas, because Prometheus expects them and
  * they stay correct when a client switches to another broker.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { identityOf } from "../telemetry/subscriptions.js";
 import { ACCEPTED_CODECS } from "../telemetry/client-telemetry.js";
 

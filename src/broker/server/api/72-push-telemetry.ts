@@ -3,9 +3,9 @@
  *
  * Needs no permission. Only metrics that match one of the client's subscriptions are stored.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { identityOf } from "../telemetry/subscriptions.js";
 
 /** Reserved UUIDs, which Kafka never assigns. */

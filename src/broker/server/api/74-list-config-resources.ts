@@ -5,10 +5,10 @@
  *
  * Needs DESCRIBE_CONFIGS on the cluster.
  */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { brokersOn } from "../metadata-fields.js";
-import { handler } from "../handler.js";
+import { brokersOn } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
 import { RESOURCE_TYPE } from "../config-codes.js";
 
 type Names = (image: MetadataImage, listener: string) => readonly string[];

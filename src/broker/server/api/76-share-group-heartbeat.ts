@@ -4,13 +4,13 @@
  *
  * Needs READ on the group, and DESCRIBE on the topics that it names.
  */
-import { listed } from "../../groups/consumer/partitions.js";
+import { listed } from "../../groups/consumer/partition-sets.js";
 import { reject, type Rejection } from "../../groups/member.js";
 import { JOINS, LEAVES } from "../../groups/share/heartbeat.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { ShareGroupHeartbeatRequest } from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 
 /** The length of a UUID as text. */

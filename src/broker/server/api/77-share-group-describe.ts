@@ -7,10 +7,10 @@
 import { NO_GROUP_ID } from "../../groups/member.js";
 import type { ShareGroupDescription } from "../../groups/share/describe.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { authorizedOperations, DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { authorizedOperations, DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { eachGroupId } from "./multi-group-requests.js";
 
 const HIDDEN = {

@@ -11,16 +11,16 @@
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
 import { keyOf } from "../../replication/replica.js";
-import { rejection, type Rejection } from "../../share/rejection.js";
+import { rejection, type Rejection } from "../../share/request-error-type.js";
 import { FINAL_EPOCH, INITIAL_EPOCH, SESSION_PARTITIONS_MAX, updateSession } from "../../share/sessions.js";
 import type { ShareSession, TopicPartition } from "../../share/sessions.js";
 import type { Fetched } from "../../share/share-fetch.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { acknowledgeAll, hasAcknowledgements, type AcknowledgedPartition } from "../share/acknowledgements.js";
 import { fetchSession, waitOrClose } from "../share/fetch.js";
-import { listPartitions, memberOf, NO_ERROR, partitionCheck } from "../share/requests.js";
+import { listPartitions, memberOf, NO_ERROR, partitionCheck } from "../share/fetch-and-acknowledge-helpers.js";
 
 interface Row extends TopicPartition {
   readonly fetched: Fetched | null;

@@ -9,9 +9,9 @@
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { FINAL_EPOCH } from "../../share/sessions.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 import { acknowledgeAll } from "../share/acknowledgements.js";
-import { listPartitions, memberOf, NO_ERROR, partitionCheck } from "../share/requests.js";
+import { listPartitions, memberOf, NO_ERROR, partitionCheck } from "../share/fetch-and-acknowledge-helpers.js";
 
 export const shareAcknowledge = handler("ShareAcknowledge", async (services, request, context) => {
   const { share, coordination } = services;

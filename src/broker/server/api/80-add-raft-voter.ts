@@ -6,11 +6,11 @@
  * Needs ALTER on the cluster.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { RESPONSE_MS, adminDeadline } from "../admin.js";
-import { handler } from "../handler.js";
-import { NO_QUORUM } from "../quorum-apis.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { RESPONSE_MS, adminDeadline } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
+import { NO_QUORUM } from "../raft-only-api-list.js";
 
 export const addRaftVoter = handler("AddRaftVoter", async (services, request, context) => {
   if (!context.may("alter", "cluster")) return { body: CLUSTER_DENIED };

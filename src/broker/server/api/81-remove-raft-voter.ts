@@ -4,11 +4,11 @@
  * Needs ALTER on the cluster.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { RESPONSE_MS } from "../admin.js";
-import { handler } from "../handler.js";
-import { NO_QUORUM } from "../quorum-apis.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { RESPONSE_MS } from "../admin-handler-helpers.js";
+import { handler } from "../api-handler-wrapper.js";
+import { NO_QUORUM } from "../raft-only-api-list.js";
 
 const WITHIN_MS = 10_000; // the request has no timeout of its own
 

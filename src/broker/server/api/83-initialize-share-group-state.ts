@@ -4,8 +4,8 @@
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Unlike in Kafka, a request with the
  * stored state epoch is treated as a retry and changes nothing.
  */
-import { handler } from "../handler.js";
-import { serveShareState } from "./share-state.js";
+import { handler } from "../api-handler-wrapper.js";
+import { serveShareState } from "./share-coordinator-handler-helpers.js";
 
 export const initializeShareGroupState = handler("InitializeShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {

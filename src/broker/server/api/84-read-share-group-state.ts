@@ -4,10 +4,10 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
-import { givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { givenUpToWire } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import { batchToWire } from "../../share/state/state-records.js";
-import { handler } from "../handler.js";
-import { serveShareState } from "./share-state.js";
+import { handler } from "../api-handler-wrapper.js";
+import { serveShareState } from "./share-coordinator-handler-helpers.js";
 
 export const readShareGroupState = handler("ReadShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {

@@ -5,10 +5,10 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
-import { givenUpFromWire } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { givenUpFromWire } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import { batchFromWire } from "../../share/state/state-records.js";
-import { handler } from "../handler.js";
-import { serveShareState } from "./share-state.js";
+import { handler } from "../api-handler-wrapper.js";
+import { serveShareState } from "./share-coordinator-handler-helpers.js";
 
 export const writeShareGroupState = handler("WriteShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {

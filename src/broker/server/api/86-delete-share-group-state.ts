@@ -4,8 +4,8 @@
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Kontiki's brokers send a state epoch, so
  * that a delayed request cannot delete newer state.
  */
-import { handler } from "../handler.js";
-import { serveShareState } from "./share-state.js";
+import { handler } from "../api-handler-wrapper.js";
+import { serveShareState } from "./share-coordinator-handler-helpers.js";
 
 export const deleteShareGroupState = handler("DeleteShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {

@@ -5,9 +5,9 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
-import { givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
-import { handler } from "../handler.js";
-import { serveShareState } from "./share-state.js";
+import { givenUpToWire } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
+import { handler } from "../api-handler-wrapper.js";
+import { serveShareState } from "./share-coordinator-handler-helpers.js";
 
 export const readShareGroupStateSummary = handler("ReadShareGroupStateSummary", (services, request, context) =>
   serveShareState(services, request, context, {

@@ -10,8 +10,8 @@
  */
 import { reject, type Rejection } from "../../groups/member.js";
 import { WAITING_INTERVAL_MS, type Heartbeat } from "../../groups/streams/heartbeat.js";
-import { listed, STATUS_CODES } from "../../groups/streams/status.js";
-import { fromLists, toLists } from "../../groups/streams/tasks.js";
+import { listed, STATUS_CODES } from "../../groups/streams/heartbeat-status-codes.js";
+import { fromLists, toLists } from "../../groups/streams/task-sets.js";
 import {
   byText,
   topicsOf,
@@ -23,12 +23,12 @@ import {
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { StreamsGroupHeartbeatRequest } from "../../../protocol/wire/messages/88-streams-group-heartbeat.js";
-import { DENIED } from "../access.js";
-import { isTopicName } from "../metadata-fields.js";
-import { handler } from "../handler.js";
-import { chargePartitions } from "../quotas/mutations.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { isTopicName } from "../metadata-response-fields.js";
+import { handler } from "../api-handler-wrapper.js";
+import { chargePartitions } from "../quotas/partition-mutation-quota.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 const LEAVES = -1;
 const CLIENT_TAGS_MAX = 100;

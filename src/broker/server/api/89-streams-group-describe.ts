@@ -4,13 +4,13 @@
  *
  * Needs DESCRIBE on each group, and on all topics of its topology. Groups of other kinds are not found.
  */
-import { toLists } from "../../groups/streams/tasks.js";
+import { toLists } from "../../groups/streams/task-sets.js";
 import { topicsOf } from "../../groups/streams/topology.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { authorizedOperations, DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { authorizedOperations, DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { eachGroupId } from "./multi-group-requests.js";
 
 export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (services, request, context) => ({

@@ -8,15 +8,15 @@
  *
  * Needs DESCRIBE on each group and topic. A client that asks for all topics of a group gets those that it may describe.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
-import type { ShareTopicOffsets } from "../../groups/share/offsets.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
+import type { ShareTopicOffsets } from "../../groups/share/describe-group-offsets.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { givenUpToWire, NONE_GIVEN_UP } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { givenUpToWire, NONE_GIVEN_UP } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import type { DescribeShareGroupOffsetsRequest } from "../../../protocol/wire/messages/90-describe-share-group-offsets.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { eachGroup } from "./multi-group-requests.js";
 
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];

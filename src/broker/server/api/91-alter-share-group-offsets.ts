@@ -5,13 +5,13 @@
  *
  * Needs READ on the group and on each topic.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { NO_GROUP_ID, reject, type Rejection } from "../../groups/member.js";
-import type { StartOffset } from "../../groups/share/state-lifecycle.js";
-import type { TopicImage } from "../../../controller/metadata/image.js";
+import type { StartOffset } from "../../groups/share/partition-state-lifecycle.js";
+import type { TopicImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const NO_TOPIC = reject("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
 export const TOPIC_DENIED = reject(DENIED.topic.error, DENIED.topic.message);

@@ -4,11 +4,11 @@
  *
  * Needs DELETE on the group, and READ on each topic.
  */
-import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { NO_GROUP_ID } from "../../groups/member.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import { NO_TOPIC, TOPIC_DENIED } from "./91-alter-share-group-offsets.js";
 
 export const deleteShareGroupOffsets = handler("DeleteShareGroupOffsets", async (services, request, context) => {

@@ -8,8 +8,8 @@ import {
   RESOURCE_CODES,
   type AclOperation,
   type AclResourceType,
-} from "../../../protocol/security/acl/operation.js";
-import type { Outcome } from "../admin.js";
+} from "../../../protocol/security/acl/operation-and-resource-codes.js";
+import type { Outcome } from "../admin-handler-helpers.js";
 
 const ANY = 1;
 const PATTERN_CODES = { match: 2, literal: 3, prefixed: 4 } as const;

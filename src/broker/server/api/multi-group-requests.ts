@@ -1,6 +1,6 @@
 /** Processes the groups of one request in time slices, and limits how much group state the response contains. */
-import { usableHeapBytes } from "../../../platform/world/memory-shares.js";
-import type { BrokerServices } from "../services.js";
+import { usableHeapBytes } from "../../../platform/world/memory-budget-split.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 /** Limits the groups that wait for a commit concurrently. Their responses are built in one event loop iteration. */
 const WINDOW = { groups: 500, bytes: 512 * 1024 };

@@ -5,7 +5,7 @@
  * Needs ALTER on the cluster. The response does not wait until the replicas are fetched again.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { handler } from "../handler.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const replaceLogDir = handler("ReplaceLogDir", async ({ replicas }, { path }, context) => {
   if (!context.may("alter", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };

@@ -7,12 +7,12 @@
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { NODE } from "../../../protocol/security/principal.js";
-import type { ClusterEvent, EventsView } from "../../../platform/base/events.js";
-import { CLUSTER_DENIED, DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import type { ClusterEvent, EventsView } from "../../../platform/base/cluster-event-types.js";
+import { CLUSTER_DENIED, DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 import { merge, withDiskTimes } from "./merge.js";
-import { LIMIT_MAX, type EventQuery } from "./select.js";
+import { LIMIT_MAX, type EventQuery } from "./filter-by-query.js";
 
 export const describeEvents = handler("DescribeEvents", async ({ events, nodeId, world }, request, context) => {
   const { topic, partition, node, limit, ownOnly } = request;

@@ -1,7 +1,7 @@
 /** Pure functions that merge the events of several nodes into one timeline. */
-import type { ClusterEvent, EventSource, NodeEvent } from "../../../platform/base/events.js";
-import { SLOW_SYNC_MS } from "../../../platform/world/slow-syncs.js";
-import type { Selection } from "./select.js";
+import type { ClusterEvent, EventSource, NodeEvent } from "../../../platform/base/cluster-event-types.js";
+import { SLOW_SYNC_MS } from "../../../platform/world/slow-fsync-tracker.js";
+import type { Selection } from "./filter-by-query.js";
 
 /** The response of one broker or controller. */
 export interface Report extends Selection {

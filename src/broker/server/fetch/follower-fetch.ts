@@ -5,10 +5,10 @@
  * follower ignores records that it did not request.
  */
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
-import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/leader-view.js";
+import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/isr-and-watermark-rules.js";
 import type { FetchedPartition, FetchOptions } from "../../replication/request-types.js";
 import type { RequestContext } from "../request-context.js";
-import type { FetchServices } from "../services.js";
+import type { FetchServices } from "../api-handler-dependencies.js";
 import { fetchBody, hasChanges, rememberSent, type FetchResult, type Found } from "./response.js";
 import type { Round, Session, SessionPartition } from "./sessions.js";
 

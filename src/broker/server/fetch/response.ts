@@ -1,12 +1,12 @@
 /** Builds a Fetch response from the results of replica reads. */
-import { NO_UUID } from "../../../platform/base/ids.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Input } from "../../../protocol/wire/schema.js";
+import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
 import type { FetchedPartition } from "../../replication/request-types.js";
-import { leaderEndpoints } from "../metadata-fields.js";
-import type { Addressed } from "../dialled-address.js";
+import { leaderEndpoints } from "../metadata-response-fields.js";
+import type { Addressed } from "../per-client-advertised-host.js";
 import type { HandlerResult } from "../reply.js";
 import { NEVER_SENT, type SessionPartition } from "./sessions.js";
 

@@ -6,8 +6,8 @@
  *   0, 0    a full fetch that begins a session      id, 0    ends that session; a full fetch that begins another
  *   id, n   only the changes since request n - 1, where n >= 1
  */
-import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
-import { MemoryShare } from "../../../platform/world/memory.js";
+import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
+import { MemoryShare } from "../../../platform/world/memory-budget.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import type { FetchItem } from "../../replication/request-types.js";

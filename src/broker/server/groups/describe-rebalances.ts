@@ -6,8 +6,8 @@
  * Needs DESCRIBE on the group. Topic names are hidden without DESCRIBE on the topic.
  */
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
-import { DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 
 export const describeRebalances = handler("DescribeRebalances", ({ groups }, { groupId }, context) => {
   if (!context.may("describe", "group", groupId)) return { body: errorFields(DENIED.group) };

@@ -1,14 +1,14 @@
 /** Ties one connection to the broker's memory: its slot, its requests and its responses. */
-import type { MemoryClient } from "../../../platform/world/memory.js";
+import type { MemoryClient } from "../../../platform/world/memory-budget.js";
 import type { Connection } from "../../../platform/world/network.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import type { ConnectionContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
-import { classOf } from "./api-classes.js";
-import { type ClientMemory, STALLED_MS } from "./client-memory.js";
-import type { HeldRequest } from "./held-request.js";
-import { type AccountOwner, RequestAccount } from "./request-account.js";
-import { ResponseAccount } from "./response-account.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
+import { classOf } from "./per-api-budget-classes.js";
+import { type ClientMemory, STALLED_MS } from "./shared-connection-memory-pool.js";
+import type { HeldRequest } from "./per-request-reservation.js";
+import { type AccountOwner, RequestAccount } from "./connection-request-accounting.js";
+import { ResponseAccount } from "./connection-response-accounting.js";
 
 export interface ConnectionState {
   readonly context: () => ConnectionContext;

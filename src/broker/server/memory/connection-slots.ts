@@ -3,7 +3,7 @@
  * beyond the limit get a spare slot, which suffices for other brokers, heartbeats and `kontiki status`. To produce or
  * fetch, a connection must take a regular slot from the host with the most connections.
  */
-import type { MemoryClient, MemoryShare } from "../../../platform/world/memory.js";
+import type { MemoryClient, MemoryShare } from "../../../platform/world/memory-budget.js";
 
 const KIB = 1024;
 /** `paused`: received bytes that wait in our buffers, and in those of Node and OpenSSL. */

@@ -3,10 +3,10 @@
  * their chunk is due, or sent with sendfile. A slow reader therefore holds only one chunk, and delays no other client.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { Lease } from "../../../platform/world/memory-pool.js";
+import { Lease } from "../../../platform/world/memory-backpressure-pool.js";
 import type { Connection } from "../../../platform/world/network.js";
-import { DeferredBytes } from "../../../platform/base/deferred-bytes.js";
-import { CHUNK_MIN_BYTES, type ClientMemory } from "./client-memory.js";
+import { DeferredBytes } from "../../../platform/base/lazy-file-region.js";
+import { CHUNK_MIN_BYTES, type ClientMemory } from "./shared-connection-memory-pool.js";
 
 /** Below this size, copying is as cheap as sendfile. */
 export const SENDFILE_MIN_BYTES = 32 * 1024;

@@ -5,19 +5,19 @@
  * client telemetry, whose labels are arbitrary.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { nodeId, type NodeId } from "../../../platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../platform/base/branded-id-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type {
   DescribeMetricsRequest,
   DescribeMetricsResponse,
 } from "../../../protocol/wire/internal/describe-metrics.js";
-import type { Infer, Input } from "../../../protocol/wire/schema.js";
+import type { Infer, Input } from "../../../protocol/wire/message-declaration-dsl.js";
 import type { Slice, Slices } from "../../../platform/world/time-slices.js";
-import { CLUSTER_DENIED } from "../access.js";
-import { handler } from "../handler.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 import type { HandlerResult } from "../reply.js";
-import type { Metric, Reporting } from "./node-report.js";
+import type { Metric, Reporting } from "./build-and-metrics-types.js";
 
 const SERIES_MAX = 1_000;
 /** Longer labels are truncated, because a group name alone can reach the protocol's string limit of 32,767 bytes. */

@@ -2,15 +2,15 @@
  * Produces dead letters with acks=all: to a replica on this broker directly, to another broker with Produce over a
  * link.
  */
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
-import { messagesOf } from "../../../protocol/wire/apis.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
+import { messagesOf } from "../../../protocol/wire/supported-apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../../replication/replica-manager.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import { takesLetters, type LetterPartition } from "../../share/dead-letters/destination.js";
 import type { LetterProducer } from "../../share/dead-letters/writer.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 13;

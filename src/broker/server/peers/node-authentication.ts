@@ -2,8 +2,8 @@
  * Identifies the node of this cluster that opened a connection: its first request, ApiVersions, carries a session
  * token. This replaces authentication, so it is checked before any other request is served.
  */
-import { nodeId, type NodeId } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { nodeId, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { REPLICA_SOFTWARE, versionAsToken } from "../../replication/follower/replica-handshake.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import type { ConnectionContext } from "../request-context.js";

@@ -3,7 +3,7 @@
  * (replica-handshake.ts) with the broker id and a link number, so that delayed requests on a replaced link can be
  * ignored.
  */
-import { nodeId, type NodeId } from "../../../platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../platform/base/branded-id-types.js";
 import { versionAsToken } from "../../replication/follower/replica-handshake.js";
 import type { ConnectionContext } from "../request-context.js";
 

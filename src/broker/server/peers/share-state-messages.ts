@@ -1,8 +1,8 @@
 /** Sends requests about share partitions to their coordinator on another broker, as Kafka's APIs 83 to 87. */
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
-import { messagesOf } from "../../../protocol/wire/apis.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
+import { messagesOf } from "../../../protocol/wire/supported-apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
-import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import type { ReadShareGroupStateResponse } from "../../../protocol/wire/messages/84-read-share-group-state.js";
 import type { SharePartitionKey } from "../../share/persister.js";
 import { rejection, type StateOutcome } from "../../share/state/coordinator.js";

@@ -1,6 +1,6 @@
 /** Requests from this broker's partition leaders to transaction coordinators. */
-import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import {
   AddPartitionsToTxnRequest,
@@ -9,11 +9,11 @@ import {
 import type { TransactionalProducer, TransactionVerifier } from "../../replication/transaction-verifier.js";
 import type { TransactionCoordinator } from "../../transactions/coordinator.js";
 import type { TopicPartition } from "../../transactions/transaction.js";
-import type { World } from "../../../platform/world/world.js";
-import { messagesOf } from "../../../protocol/wire/apis.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { messagesOf } from "../../../protocol/wire/supported-apis.js";
 import type { KnownTransaction } from "../../transactions/hanging-transactions.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { Batches, type Pending } from "./batches.js";
+import { Batches, type Pending } from "./per-receiver-request-batcher.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 5;

@@ -6,18 +6,18 @@
  *   producer_byte_rate        bytes of Produce requests
  *   consumer_byte_rate        bytes of records; a fetch above the quota gets an empty response
  *   request_percentage        share of event loop time, measured until a request first waits
- *   controller_mutation_rate  partitions created and deleted (mutations.ts)
+ *   controller_mutation_rate  partitions created and deleted (partition-mutation-quota.ts)
  *
  * Nodes of this cluster have no quotas.
  */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { CLIENT_QUOTAS, type ClientQuotaKey } from "../../../protocol/security/quotas/alter-validation.js";
 import { entityKey, type Limits } from "../../../protocol/security/quotas/entities.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { RequestContext } from "../request-context.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { Accounts, type Account, type QuotaWindows } from "./accounts.js";
+import { Accounts, type Account, type QuotaWindows } from "./client-usage-tracking.js";
 import { quotasIn } from "./stored-quotas.js";
 
 /** The resources that a request used. */

@@ -10,10 +10,10 @@
  * A dedicated inter-broker listener is exempt from the total limits, so brokers can always connect. The longest idle
  * client connection is closed instead (KIP-402, KIP-612).
  */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { listOf } from "../../../controller/metadata/setting-value.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
+import { listOf } from "../../../controller/metadata/parse-setting-value.js";
 import { CONNECTION_RATE } from "../../../protocol/security/quotas/alter-validation.js";
-import { plainAddress } from "../../../protocol/security/quotas/address.js";
+import { plainAddress } from "../../../protocol/security/quotas/normalize-ip-address.js";
 import { Rate, type SampleWindow } from "../../../protocol/security/quotas/rate.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";

@@ -1,7 +1,7 @@
 /**
  * Converts quotas between the metadata (metadata/security-entry-names.ts) and the entities that Kafka's clients use.
  */
-import type { MetadataImage, SecurityType } from "../../../controller/metadata/image.js";
+import type { MetadataImage, SecurityType } from "../../../controller/metadata/image-interfaces.js";
 import { userClientName, userClientOf } from "../../../controller/metadata/security-entry-names.js";
 import {
   CLIENT_QUOTAS,

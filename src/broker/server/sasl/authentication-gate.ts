@@ -9,12 +9,12 @@
  */
 import type { SecurityProtocol } from "../../../protocol/security/listener-security.js";
 import type { Principal } from "../../../protocol/security/principal.js";
-import type { Exchange, Rejected, Step } from "../../../protocol/security/sasl/exchange.js";
-import { NOTHING } from "../../../protocol/security/sasl/exchange.js";
+import type { Exchange, Rejected, Step } from "../../../protocol/security/sasl/server-mechanism-interface.js";
+import { NOTHING } from "../../../protocol/security/sasl/server-mechanism-interface.js";
 import { isMechanism, type Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
 import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import { clientSettings } from "../foreign-protocols.js";
+import { clientSettings } from "../wrong-protocol-detection.js";
 import type { AuthenticationCounts } from "./authentication-counts.js";
 
 const SASL_HANDSHAKE = 17;

@@ -2,28 +2,28 @@
  * The broker-wide SASL state: users, password checks, token keys, metrics and logging. Each connection has its own
  * `Gate`.
  */
-import type { Coordination } from "../../../controller/coordination/coordination.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Principal } from "../../../protocol/security/principal.js";
 import { AttemptLog } from "../../../protocol/security/sasl/failure-log-limiter.js";
 import type { Credentials } from "../../../protocol/security/sasl/http-authorization-header.js";
-import type { Exchange, Step, Verdict } from "../../../protocol/security/sasl/exchange.js";
+import type { Exchange, Step, Verdict } from "../../../protocol/security/sasl/server-mechanism-interface.js";
 import type { Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
 import { BearerExchange } from "../../../protocol/security/sasl/oauthbearer.js";
 import { PlainExchange } from "../../../protocol/security/sasl/plain.js";
 import { ScramExchange } from "../../../protocol/security/sasl/scram-server.js";
 import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
-import { Users, hasPassword } from "../../../protocol/security/sasl/users.js";
+import { Users, hasPassword } from "../../../protocol/security/sasl/credential-lookup.js";
 import { sameText } from "../../../protocol/security/constant-time-compare.js";
 import { isScram } from "../../../protocol/security/scram.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ConnectionContext } from "../request-context.js";
 import type { StaticSettings } from "../broker-settings-view.js";
 import { AuthenticationCounts } from "./authentication-counts.js";
 import { Gate } from "./authentication-gate.js";
 import { PasswordChecks } from "./password-checks.js";
-import { RecentLogins } from "./recent-logins.js";
-import { TokenKeys } from "./token-keys.js";
+import { RecentLogins } from "./successful-login-cache.js";
+import { TokenKeys } from "./oauth-jwks-cache.js";
 
 const NONCE_BYTES = 24;
 const SECRET_BYTES = 32;

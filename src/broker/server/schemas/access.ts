@@ -1,9 +1,9 @@
 /** Schema registry authorization. A caller's permissions on a subject are its permissions on the subject's topic. */
-import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
-import { CallRegistryRequest } from "../../../protocol/wire/internal/call-registry.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
+import { CallRegistryRequest } from "../../../protocol/wire/internal/schema-registry-tunnel-api.js";
 import { principalTexts } from "../../../protocol/security/principal.js";
-import type { Caller, RegistryAction, Rights } from "../../schemas/registry.js";
-import type { AccessCheck } from "../audit-log.js";
+import type { Caller, RegistryAction, Rights } from "../../schemas/registry-interfaces.js";
+import type { AccessCheck } from "../denied-request-audit-log.js";
 import { CLUSTER, type Authorizer, type Operation, type Requester } from "../authorizer.js";
 
 const OPERATIONS: { readonly [action in RegistryAction]: Operation } = {

@@ -1,12 +1,12 @@
 /** Validates the acknowledgements in ShareFetch and ShareAcknowledge, and passes them to the share partitions. */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { DELAY_MAX_MS } from "../../../protocol/wire/messages/78-share-fetch.js";
 import type { ShareAcknowledgeRequest } from "../../../protocol/wire/messages/79-share-acknowledge.js";
 import { keyOf } from "../../replication/replica.js";
 import { ACKNOWLEDGE_TYPES, type Acknowledgement } from "../../share/in-flight/acknowledge.js";
-import { rejection, type Rejection } from "../../share/rejection.js";
+import { rejection, type Rejection } from "../../share/request-error-type.js";
 import type { Member, TopicPartition } from "../../share/sessions.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 type Request = Pick<ShareAcknowledgeRequest, "topics" | "isRenewAck">;
 type Batch = Request["topics"][number]["partitions"][number]["acknowledgementBatches"][number];

@@ -1,10 +1,10 @@
 /** The fetch part of ShareFetch. Applies the request, broker and quota limits, and cancels the wait when necessary. */
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
-import type { Rejection } from "../../share/rejection.js";
+import type { Rejection } from "../../share/request-error-type.js";
 import type { SessionPartition, ShareSession, TopicPartition } from "../../share/sessions.js";
 import type { Fetched, FetchOutcome } from "../../share/share-fetch.js";
 import type { RequestContext } from "../request-context.js";
-import type { BrokerServices } from "../services.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 
 const RECORD_LIMIT = 1;
 

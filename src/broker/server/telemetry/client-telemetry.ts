@@ -9,12 +9,12 @@
  * There is no timer: inactive clients expire on the next request or scrape.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { PushTelemetryRequest } from "../../../protocol/wire/messages/72-push-telemetry.js";
-import { CodecError, codecName, decompress } from "../../../protocol/records/codecs.js";
-import type { World } from "../../../platform/world/world.js";
+import { CodecError, codecName, decompress } from "../../../protocol/records/compression-codecs.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decodeMetrics, type Pushed, type PushedMetric } from "./otlp.js";
 import { limitsFor, PushedSeries } from "./pushed-series.js";

@@ -2,8 +2,14 @@
  * Exposes the latest values that each client has pushed as metrics of this node. At the limits, new series are dropped
  * and existing series are kept.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { SampleList, type Meter, type Samples, type Scrape, labelText } from "../../../platform/world/meter.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import {
+  SampleList,
+  type Meter,
+  type Samples,
+  type Scrape,
+  labelText,
+} from "../../../platform/world/metrics-interface.js";
 import type { Attributes, PushedMetric } from "./otlp.js";
 
 export interface SeriesLimits {

@@ -5,9 +5,9 @@
 import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { DEFAULT_PUSH_INTERVAL_MS } from "../../../controller/metadata/client-metrics-settings.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { listOf } from "../../../controller/metadata/setting-value.js";
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
+import { listOf } from "../../../controller/metadata/parse-setting-value.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { RequestContext } from "../request-context.js";
 
 const SELECTORS = [

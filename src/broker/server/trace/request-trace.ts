@@ -1,12 +1,12 @@
 /** Records when a traced request passes each stage. Without a trace each stage only checks for null. */
-import { NO_UUID } from "../../../platform/base/ids.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { AppendTrace } from "../../replication/leader/append-trace.js";
 import type { FetchedPartition } from "../../replication/request-types.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { SessionPartition } from "../fetch/sessions.js";
 import type { Reply } from "../reply.js";
-import { slowest, stagesOf, type Marks, type Stages } from "./stages.js";
+import { slowest, stagesOf, type Marks, type Stages } from "./request-stage-durations.js";
 
 export interface Client {
   readonly clientId: string | null;

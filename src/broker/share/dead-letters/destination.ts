@@ -3,9 +3,9 @@
  * a group's settings must not be able to target an arbitrary topic. As in Kafka, the topic must have the cluster's
  * prefix and must opt in. Settings can change, so this is checked before each write.
  */
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import type { SharePartitionKey } from "../persister.js";

@@ -1,13 +1,13 @@
 /** Reads rejected or exhausted records from their source partition, and fills a batch with their dead letters. */
 import type { Slice } from "../../../platform/world/time-slices.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
-import { CodecError } from "../../../protocol/records/codecs.js";
-import { eachRecord, RecordFault, type RecordView } from "../../../protocol/records/record.js";
+import { CodecError } from "../../../protocol/records/compression-codecs.js";
+import { eachRecord, RecordFault, type RecordView } from "../../../protocol/records/record-reader.js";
 import type { ReplicaManager } from "../../replication/replica-manager.js";
 import type { FetchOptions } from "../../replication/request-types.js";
 import type { SharePartitionKey } from "../persister.js";
 import type { DeadRecords } from "./dead-letters.js";
-import type { LetterBatch, Source } from "./letter.js";
+import type { LetterBatch, Source } from "./record-builder.js";
 
 /** The size limit of one read. The first batch is always read completely. */
 const READ_BYTES = 128 * 1024;

@@ -1,5 +1,5 @@
 /** The metrics of dead letters, by group. */
-import { samples, type Meter } from "../../../platform/world/meter.js";
+import { samples, type Meter } from "../../../platform/world/metrics-interface.js";
 
 interface Counts {
   letters: number;

@@ -4,17 +4,17 @@
  * persistent failure is logged, counted and shown by `kontiki groups describe`.
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { Signal } from "../../../platform/world/signal.js";
-import type { World } from "../../../platform/world/world.js";
+import { Signal } from "../../../platform/world/condition-variable.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { SharePartitionKey } from "../persister.js";
 import { keyText } from "../state/share-state.js";
 import type { DeadLetters, DeadRecords, SendOutcome } from "./dead-letters.js";
 import { destinationOf, OPT_IN, type Destination, type LetterPartition, type LetterSettings } from "./destination.js";
 import { fillBatch, type SourceReplicas } from "./fill-batch.js";
-import { LetterBatch } from "./letter.js";
+import { LetterBatch } from "./record-builder.js";
 import { LetterMetrics } from "./letter-metrics.js";
 import { LetterQueue } from "./letter-queue.js";
 

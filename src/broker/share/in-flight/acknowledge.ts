@@ -1,6 +1,6 @@
 /** Applies one member's acknowledgements for one partition atomically. The errors match Apache Kafka 4.3. */
 import { unreachable } from "../../../platform/base/assert.js";
-import { RENEW_SETTING } from "../../../platform/base/wire-phrases.js";
+import { RENEW_SETTING } from "../../../platform/base/stable-error-message-phrases.js";
 import { givenUp, inState, released, rewriteSpans } from "./ranges.js";
 import type { Delay, InFlight, Limits, Range, Span } from "./ranges.js";
 

@@ -7,7 +7,7 @@
  * dead-lettered.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { giveUpExhausted } from "./release.js";
+import { giveUpExhausted } from "./lock-expiry-transitions.js";
 import { inFlight, inState, isAvailable, isDone, NOT_STARTED, rewriteSpans, sizeOf, undelivered } from "./ranges.js";
 import type { Holder, InFlight, Limits, Range, Span } from "./ranges.js";
 

@@ -14,7 +14,7 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DeadRecords } from "../dead-letters/dead-letters.js";
-import type { RecordState } from "../inspection.js";
+import type { RecordState } from "../test-inspection-types.js";
 
 export interface Span {
   readonly first: number;

@@ -5,26 +5,26 @@
  *
  *   request ─▶ state-transitions.ts ─▶ state-records.ts ─▶ log ─▶ committed ─▶ reply
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { SHARE_GROUPS_LEVEL } from "../../../controller/metadata/records.js";
 import { SHARE_STATE_TOPIC } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { coordinatorPartition } from "../../../protocol/wire/hashes.js";
+import { coordinatorPartition } from "../../../protocol/wire/partitioning-hashes.js";
 import { coordinatorUnknown, findCoordinator, type CoordinatorLocation } from "../../shards/find-coordinator.js";
-import { InternalTopicCreation } from "../../shards/internal-topic.js";
-import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
-import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runtime.js";
-import { samples, type Meter } from "../../../platform/world/meter.js";
-import type { World } from "../../../platform/world/world.js";
-import { SHARE_COORDINATOR_FULL } from "../../../platform/base/wire-phrases.js";
+import { InternalTopicCreation } from "../../shards/internal-topic-creation.js";
+import { CLIENT_ERRORS } from "../../shards/replies-awaiting-commit.js";
+import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/coordinator-runtime.js";
+import { samples, type Meter } from "../../../platform/world/metrics-interface.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { SHARE_COORDINATOR_FULL } from "../../../platform/base/stable-error-message-phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decide, type StateRequest } from "./state-transitions.js";
-import { ShareProgress } from "./group-progress.js";
+import { ShareProgress } from "./completed-record-history.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
-import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-shard.js";
+import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-topic-partition-coordinator.js";
 
 /** Leaves space for the batch header below the default `max.message.bytes`. */
 const BATCH_MAX_BYTES = 1_000_000;

@@ -1,9 +1,9 @@
 /** The share coordinator's state for one share partition, and how an update changes it. */
-import { uuid } from "../../../platform/base/ids.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { mergeGivenUp } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { uuid } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
+import { mergeGivenUp } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import type { SharePartitionKey, ShareState, StateSummary, StateWrite } from "../persister.js";
-import { mergeBatches } from "./state-batches.js";
+import { mergeBatches } from "./merge-state-batches.js";
 
 /** The leader epoch of a state that no leader has read or written. */
 export const NEVER_READ = -1;

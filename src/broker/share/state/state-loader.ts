@@ -4,11 +4,11 @@
  * one step.
  */
 import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/version-prefix.js";
-import { ProtocolError } from "../../../protocol/wire/schema.js";
-import type { StoredRecord } from "../../shards/shard.js";
+import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { StoredRecord } from "../../shards/coordinator-state-machine-interfaces.js";
 import type { SharePartitionKey } from "../persister.js";
 import { applyUpdate, type StoredState } from "./share-state.js";
-import { mergeBatches } from "./state-batches.js";
+import { mergeBatches } from "./merge-state-batches.js";
 import { decodeSnapshot, decodeStateKey, decodeUpdate } from "./state-records.js";
 
 const TYPE_BYTES = 2;

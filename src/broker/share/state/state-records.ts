@@ -2,7 +2,7 @@
  * The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition,
  * an update a change; a snapshot without a value deletes it.
  */
-import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
 import {
   decodeKey,
   decodeVersioned,
@@ -15,13 +15,13 @@ import {
   ShareSnapshotValue,
   ShareUpdateKey,
   ShareUpdateValue,
-} from "../../../protocol/wire/internal/share-state.js";
-import { ProtocolError } from "../../../protocol/wire/schema.js";
-import type { CoordinatorRecord } from "../../shards/shard.js";
+} from "../../../protocol/wire/internal/share-state-records.js";
+import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
 import type { SharePartitionKey, StateBatch } from "../persister.js";
 import type { Change } from "./state-transitions.js";
 import type { StateUpdate, StoredState } from "./share-state.js";
-import { isValidBatch, mergeBatches } from "./state-batches.js";
+import { isValidBatch, mergeBatches } from "./merge-state-batches.js";
 
 type WireBatch = ShareUpdateValue["stateBatches"][number];
 

@@ -4,7 +4,7 @@
  */
 import type { InitialState, StateWrite } from "../persister.js";
 import { applyUpdate, NEVER_READ, snapshotOf, type StateUpdate, type StoredState } from "./share-state.js";
-import { isValidBatch, mergeBatches } from "./state-batches.js";
+import { isValidBatch, mergeBatches } from "./merge-state-batches.js";
 
 /**
  * The maximum number of state batches per share partition, whose snapshot must fit in one record. Leaders have at most

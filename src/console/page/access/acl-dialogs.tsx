@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import type { AclRow, AclsView } from "../../../protocol/reports/users-acls-quotas.js";
 import { useForm } from "../changes/change-dialog.js";
 import { Field } from "../kit/components.js";
-import { AccessChange } from "./restricted-list.js";
+import { AccessChange } from "./permission-gated-list.js";
 
 const PURPOSES = [
   { label: "Producing to a topic", role: "producer", type: "topic", field: "Topic" },

@@ -1,12 +1,12 @@
 import type { AclRow, AclsView } from "../../../protocol/reports/users-acls-quotas.js";
-import { Filter, Search, useList } from "../kit/list.js";
+import { Filter, Search, useList } from "../kit/list-filter-controls.js";
 import { Badge, Empty } from "../kit/components.js";
 import { href, setParams, useParam } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
 import { marked } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { AddAclsDialog, RemoveAclsDialog } from "./acl-dialogs.js";
-import { Action, RestrictedList, useDialog, useMayChange } from "./restricted-list.js";
+import { Action, RestrictedList, useDialog, useMayChange } from "./permission-gated-list.js";
 
 const COLUMNS: readonly Column<AclRow>[] = [
   {

@@ -1,15 +1,15 @@
 /** The settings page for one broker or for all brokers. */
-import { amountText, unitOf } from "../../../platform/format/amounts.js";
+import { amountText, unitOf } from "../../../platform/format/setting-values-with-units.js";
 import type { BrokerSettingRow, BrokerSettingsView } from "../../../protocol/reports/users-acls-quotas.js";
 import { useForm } from "../changes/change-dialog.js";
-import { Filter, Toggle, useList } from "../kit/list.js";
+import { Filter, Toggle, useList } from "../kit/list-filter-controls.js";
 import { Badge, Empty, Field, Page } from "../kit/components.js";
 import { href, useRoute } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Gaps, ranges } from "../kit/links-and-labels.js";
 import { Value } from "../topics/settings.js";
-import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted-list.js";
+import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./permission-gated-list.js";
 
 const COLUMNS: readonly Column<BrokerSettingRow>[] = [
   {

@@ -1,11 +1,11 @@
 import type { QuotaField, QuotaOwner, QuotaRow, Restricted } from "../../../protocol/reports/users-acls-quotas.js";
 import { useForm } from "../changes/change-dialog.js";
-import { Filter, useList } from "../kit/list.js";
+import { Filter, useList } from "../kit/list-filter-controls.js";
 import { Empty, Field } from "../kit/components.js";
 import { type Column, Table } from "../kit/table.js";
 import { marked } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
-import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted-list.js";
+import { useView } from "../kit/use-polled-data.js";
+import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./permission-gated-list.js";
 
 const FIELDS = [
   { field: "produce", label: "Produce", hint: "Bytes per second, such as 10MiB" },

@@ -1,13 +1,13 @@
 import type { Restricted, UserRow } from "../../../protocol/reports/users-acls-quotas.js";
 import { useForm } from "../changes/change-dialog.js";
-import { Filter, useList } from "../kit/list.js";
+import { Filter, useList } from "../kit/list-filter-controls.js";
 import { Badge, Empty, Field } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
 import { marked } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
-import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted-list.js";
+import { useView } from "../kit/use-polled-data.js";
+import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./permission-gated-list.js";
 
 export function Users() {
   const { user } = useSession();

@@ -1,5 +1,5 @@
 /** Adds a schema to any subject, or a version to the subject that is shown. */
-import type { SubjectVersion } from "../../../protocol/reports/subjects.js";
+import type { SubjectVersion } from "../../../protocol/reports/schema-subject-view-types.js";
 import { Field } from "../kit/components.js";
 import { prettyLines } from "../schemas/pretty-print.js";
 import { TYPE_NAMES } from "../schemas/type-names.js";

@@ -1,7 +1,7 @@
 /** The dialog for changes to the cluster. It has three steps: a form, an exact preview, and the result. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Applied, Changes, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Changes, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { post, read } from "../kit/api.js";
 import { Confirm } from "../kit/confirm.js";
 import { count } from "../kit/format.js";

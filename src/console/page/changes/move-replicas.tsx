@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import type { MoveTarget } from "../../../protocol/reports/change-requests.js";
+import type { MoveTarget } from "../../../protocol/reports/console-change-forms.js";
 import { Field, Loaded } from "../kit/components.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Change, Opener, useForm } from "./change-dialog.js";
 
 export function MoveTopic({ topic }: { topic: string }) {

@@ -1,7 +1,7 @@
 /** The dialog that produces a new record, or an edited copy of an existing record. */
 import { useRef, useState } from "preact/hooks";
-import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change-requests.js";
-import type { ShownRecord } from "../../../protocol/reports/records.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/console-change-forms.js";
+import type { ShownRecord } from "../../../protocol/reports/record-view-types.js";
 import { Field } from "../kit/components.js";
 import { AS_TYPED, Change, Opener, useForm } from "./change-dialog.js";
 import { inForm, NEW_RECORD, jsonField, recordFields } from "./record-form-fields.js";

@@ -1,8 +1,8 @@
 /** Converts a record into editable form fields, from which the server can reconstruct the same bytes. */
-import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change-requests.js";
-import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
-import { bytesOf, hex } from "../records/bytes.js";
-import { layOutJson } from "../records/json-layout.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/console-change-forms.js";
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/record-view-types.js";
+import { bytesOf, hex } from "../records/byte-format-detection.js";
+import { layOutJson } from "../records/json-pretty-print.js";
 
 type Parts = Pick<ProduceRecord, "key" | "value" | "headers">;
 

@@ -1,5 +1,5 @@
 import { Field } from "../kit/components.js";
-import { withZone } from "../records/time-zone.js";
+import { withZone } from "../records/append-utc-offset.js";
 import { Change, Opener, useForm } from "./change-dialog.js";
 
 interface Group {

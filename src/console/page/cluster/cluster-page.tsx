@@ -1,14 +1,14 @@
 /** The cluster overview page. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Overview, Trouble } from "../../../protocol/reports/overview.js";
+import type { Overview, Trouble } from "../../../protocol/reports/cluster-overview-types.js";
 import { Why } from "../groups/group-table.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
 import { Card, Loaded, Page, Sign, Time, Verdict } from "../kit/components.js";
 import { href, useParam } from "../kit/route.js";
 import { Table } from "../kit/table.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Advice, Amount, capitalized, Gaps, GroupLink, HEALTH_TONES, PartitionLink } from "../kit/links-and-labels.js";
 import { Nodes } from "./nodes.js";
 import { TrafficCharts } from "./traffic.js";

@@ -1,4 +1,4 @@
-import type { NodeRow } from "../../../protocol/reports/overview.js";
+import type { NodeRow } from "../../../protocol/reports/cluster-overview-types.js";
 import { bytes } from "../kit/format.js";
 import { Badge, Card } from "../kit/components.js";
 import { href } from "../kit/route.js";

@@ -1,8 +1,8 @@
-import type { Explanation } from "../../../protocol/reports/explanation.js";
+import type { Explanation } from "../../../protocol/reports/diagnosis-types.js";
 import { Loaded, Page } from "../kit/components.js";
 import { href, topicHref } from "../kit/route.js";
-import { useView } from "../kit/use-view.js";
-import { Explained, EXPLAIN_EVERY_MS } from "./explained.js";
+import { useView } from "../kit/use-polled-data.js";
+import { Explained, EXPLAIN_EVERY_MS } from "./diagnosis-view.js";
 
 /** @param partition the raw text from the URL, which the server validates */
 export function PartitionPage({ topic, partition }: { topic: string; partition: string }) {

@@ -1,13 +1,13 @@
 /** Lists a share group's dead letters. Each request reads all pending dead letters, so the list does not poll. */
-import { quoted } from "../../../platform/format/shell.js";
-import type { DeadLettersView, LetterRow } from "../../../protocol/reports/dead-letters.js";
+import { quoted } from "../../../platform/format/shell-quoting.js";
+import type { DeadLettersView, LetterRow } from "../../../protocol/reports/dead-letter-view-types.js";
 import { RedriveLetters } from "../changes/redrive-dead-letters.js";
 import { count } from "../kit/format.js";
 import { Card, Command, Empty, Loaded, Time } from "../kit/components.js";
 import { topicHref } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
 import { Text } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Amount, None, TopicLink } from "../kit/links-and-labels.js";
 
 const COLUMNS: readonly Column<LetterRow>[] = [

@@ -1,20 +1,20 @@
 /** The page for one group: diagnosis, lag, members, partitions and rebalances. */
 import { useRef } from "preact/hooks";
-import type { Explanation } from "../../../protocol/reports/explanation.js";
-import type { GroupPartitionSort, GroupRow, GroupView } from "../../../protocol/reports/groups.js";
-import type { Rebalances } from "../../../protocol/reports/rebalances.js";
+import type { Explanation } from "../../../protocol/reports/diagnosis-types.js";
+import type { GroupPartitionSort, GroupRow, GroupView } from "../../../protocol/reports/group-view-types.js";
+import type { Rebalances } from "../../../protocol/reports/rebalance-history-types.js";
 import { DeleteGroup, DeleteOffsets } from "../changes/delete-group.js";
 import { ResetOffsets } from "../changes/reset-offsets.js";
-import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
+import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/diagnosis-view.js";
 import { Chart, SpanSwitch } from "../kit/chart.js";
 import { brief, count, plural } from "../kit/format.js";
-import { useList } from "../kit/list.js";
+import { useList } from "../kit/list-filter-controls.js";
 import { Card, Loaded, Page, Tabs, Verdict } from "../kit/components.js";
 import { groupHref, href, useParam } from "../kit/route.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Gaps, groupName } from "../kit/links-and-labels.js";
 import { DeadLetters } from "./dead-letters.js";
-import { Deliveries, Offsets } from "./group-progress.js";
+import { Deliveries, Offsets } from "./offset-and-delivery-tables.js";
 import { GivenUp, State } from "./group-table.js";
 import { Members } from "./members.js";
 import { RebalanceList } from "./rebalances.js";

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
-import type { GroupRow } from "../../../protocol/reports/groups.js";
-import type { LaggingGroup } from "../../../protocol/reports/overview.js";
+import type { GroupRow } from "../../../protocol/reports/group-view-types.js";
+import type { LaggingGroup } from "../../../protocol/reports/cluster-overview-types.js";
 import { count } from "../kit/format.js";
 import { Badge } from "../kit/components.js";
 import { groupHref } from "../kit/route.js";

@@ -1,11 +1,11 @@
-import type { GroupSort, GroupsView } from "../../../protocol/reports/groups.js";
-import type { Overview } from "../../../protocol/reports/overview.js";
+import type { GroupSort, GroupsView } from "../../../protocol/reports/group-view-types.js";
+import type { Overview } from "../../../protocol/reports/cluster-overview-types.js";
 import { plural } from "../kit/format.js";
-import { Filter, Pager, useList } from "../kit/list.js";
+import { Filter, Pager, useList } from "../kit/list-filter-controls.js";
 import { Empty, Loaded, Page } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Gaps } from "../kit/links-and-labels.js";
 import { GroupTable } from "./group-table.js";
 

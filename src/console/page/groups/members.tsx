@@ -1,5 +1,5 @@
-import type { GroupView, MemberRow } from "../../../protocol/reports/groups.js";
-import type { Awaited, MemberActivity, Rebalances } from "../../../protocol/reports/rebalances.js";
+import type { GroupView, MemberRow } from "../../../protocol/reports/group-view-types.js";
+import type { Awaited, MemberActivity, Rebalances } from "../../../protocol/reports/rebalance-history-types.js";
 import { recordRate } from "../cluster/traffic.js";
 import { ago, count, duration } from "../kit/format.js";
 import { Badge, Card, Empty, Notice } from "../kit/components.js";

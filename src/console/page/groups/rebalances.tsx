@@ -1,4 +1,4 @@
-import type { Rebalance, Rebalances } from "../../../protocol/reports/rebalances.js";
+import type { Rebalance, Rebalances } from "../../../protocol/reports/rebalance-history-types.js";
 import { count, duration } from "../kit/format.js";
 import { Badge, Card, Empty, Time } from "../kit/components.js";
 import { type Column, Table } from "../kit/table.js";

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState, useEffect } from "preact/hooks";
 import { clock, dateTime, day, isDate } from "./format.js";
 import { marked, spelledOut } from "./escaped-text.js";
-import type { View } from "./use-view.js";
+import type { View } from "./use-polled-data.js";
 
 export type Tone = "good" | "warn" | "bad" | "plain" | "accent";
 

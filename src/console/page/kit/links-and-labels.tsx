@@ -1,6 +1,6 @@
 /** Components that display names, amounts and messages from the server. */
 import type { Live } from "../../../protocol/reports/common-view-types.js";
-import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import type { PartitionHealth } from "../../../protocol/reports/topic-view-types.js";
 import { count } from "./format.js";
 import { Command, Notice, type Tone } from "./components.js";
 import { groupHref, partitionHref, topicHref } from "./route.js";

@@ -1,13 +1,13 @@
 /** The page that shows the live cluster's Raft quorum or ZooKeeper ensemble. */
 import { useMemo, useRef } from "preact/hooks";
 import { closeUp, electionsIn, withLook } from "../../drawings/role-history.js";
-import { timeLine } from "../../drawings/time-line.js";
-import type { Moment, QuorumView } from "../../../protocol/reports/quorum.js";
+import { timeLine } from "../../drawings/node-role-timeline.js";
+import type { Moment, QuorumView } from "../../../protocol/reports/quorum-view-types.js";
 import { dateTime } from "../kit/format.js";
 import { Card, Command, Empty, Loaded, Notice, Page } from "../kit/components.js";
 import { useParam } from "../kit/route.js";
-import { useView } from "../kit/use-view.js";
-import { Figure, MomentCards, usePictureStyle } from "./figure.js";
+import { useView } from "../kit/use-polled-data.js";
+import { Figure, MomentCards, usePictureStyle } from "./diagram-renderer.js";
 
 const EVERY_MS = 2_000;
 const PERIODS = [

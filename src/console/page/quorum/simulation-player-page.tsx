@@ -2,11 +2,11 @@
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { closeUp, electionsIn, roleHistoriesOf } from "../../drawings/role-history.js";
 import { faultText, isRoutine, type Step, stepsOf } from "../../drawings/playback-steps.js";
-import { timeLine } from "../../drawings/time-line.js";
+import { timeLine } from "../../drawings/node-role-timeline.js";
 import type { Frame, Recording } from "../../../protocol/reports/simulation-recording.js";
 import { Badge, Card, Command, Empty, Loaded, Notice, Page } from "../kit/components.js";
-import { useView } from "../kit/use-view.js";
-import { Figure, MomentCards, usePictureStyle } from "./figure.js";
+import { useView } from "../kit/use-polled-data.js";
+import { Figure, MomentCards, usePictureStyle } from "./diagram-renderer.js";
 import { type Speed, usePlayback } from "./use-playback.js";
 
 const SPEEDS: readonly (readonly [string, Speed])[] = [

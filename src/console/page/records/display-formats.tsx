@@ -1,11 +1,11 @@
 /** The display formats of a key, value or header: JSON, text, hex and number. */
 import type { ComponentChildren } from "preact";
-import type { ShownBytes } from "../../../protocol/reports/records.js";
+import type { ShownBytes } from "../../../protocol/reports/record-view-types.js";
 import { Text } from "../kit/escaped-text.js";
 import { TYPE_NAMES } from "../schemas/type-names.js";
-import { anyTextOf, bytesOf, decodedOf, first, hexDump, schemaOf, textOf } from "./bytes.js";
-import { blocksOf, layOutJson, type Token } from "./json-layout.js";
-import { likelyNumberOf, numbersOf } from "./numbers.js";
+import { anyTextOf, bytesOf, decodedOf, first, hexDump, schemaOf, textOf } from "./byte-format-detection.js";
+import { blocksOf, layOutJson, type Token } from "./json-pretty-print.js";
+import { likelyNumberOf, numbersOf } from "./decode-binary-numbers.js";
 
 /** Rendering limits that keep the browser responsive. Downloads contain the full data. */
 export const DRAWN = { json: 2 << 20, colouredTokens: 30_000, letters: 256 << 10, bytes: 4 << 10 };

@@ -1,8 +1,8 @@
 /** Downloads files that are generated in the browser. */
-import type { ShownRecord } from "../../../protocol/reports/records.js";
+import type { ShownRecord } from "../../../protocol/reports/record-view-types.js";
 import { get } from "../kit/api.js";
 import { bytes } from "../kit/format.js";
-import { jsonLine } from "./bytes.js";
+import { jsonLine } from "./byte-format-detection.js";
 
 const FILE_MAX_BYTES = 256 << 20;
 /** The delay before the object URL is revoked, long enough for the download to start. */

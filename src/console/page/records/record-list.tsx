@@ -1,17 +1,17 @@
 /** A list of records, with one expandable row per record. */
 import { useEffect, useState } from "preact/hooks";
-import type { ShownRecord } from "../../../protocol/reports/records.js";
+import type { ShownRecord } from "../../../protocol/reports/record-view-types.js";
 import { ProduceAgain } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { dateTime, plural } from "../kit/format.js";
 import { Facts, Notice } from "../kit/components.js";
 import { topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
-import { bytesOf } from "./bytes.js";
-import { Brief, Content, Headers } from "./content.js";
+import { bytesOf } from "./byte-format-detection.js";
+import { Brief, Content, Headers } from "./key-value-viewer.js";
 import { save, wholeOf } from "./download.js";
 import { DRAWN } from "./display-formats.js";
-import type { Row } from "./use-live.js";
+import type { Row } from "./use-live-tail.js";
 
 export const timeOf = ({ timestamp }: ShownRecord) => (timestamp === -1 ? "no time" : dateTime(timestamp));
 

@@ -1,7 +1,7 @@
 /** A topic's records tab: the search form, a page of results, and live updates. */
 import type { Ref } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import type { Direction, RecordsStep, ShownRecord } from "../../../protocol/reports/records.js";
+import type { Direction, RecordsStep, ShownRecord } from "../../../protocol/reports/record-view-types.js";
 import { Produce } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { count, plural } from "../kit/format.js";
@@ -11,9 +11,9 @@ import { Text } from "../kit/escaped-text.js";
 import { saveRecords } from "./download.js";
 import { RecordList, timeOf } from "./record-list.js";
 import { type Search, SearchForm } from "./search-form.js";
-import { withZone } from "./time-zone.js";
-import { LIVE_ROWS_MAX, useLive } from "./use-live.js";
-import { PAGE_RECORDS, type Scan, type Start, useScan } from "./use-scan.js";
+import { withZone } from "./append-utc-offset.js";
+import { LIVE_ROWS_MAX, useLive } from "./use-live-tail.js";
+import { PAGE_RECORDS, type Scan, type Start, useScan } from "./use-record-scan.js";
 
 export function RecordsTab({ topic, partitions }: { topic: string; partitions: number }) {
   const { query: params } = useRoute();

@@ -1,6 +1,6 @@
 /** The record search form. Its state is stored in the URL, so that a search can be shared as a link. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { RecordsQuery } from "../../../protocol/reports/records.js";
+import type { RecordsQuery } from "../../../protocol/reports/record-view-types.js";
 import { Field } from "../kit/components.js";
 
 export type Search = Omit<RecordsQuery, "topic">;

@@ -1,5 +1,5 @@
 /** Pretty-prints schemas, because the registry stores Avro and JSON Schema on one line. */
-import { layOutJson, type Token } from "../records/json-layout.js";
+import { layOutJson, type Token } from "../records/json-pretty-print.js";
 
 const FOLDED_MAX_LENGTH = 100;
 

@@ -1,16 +1,16 @@
 /** The page for one subject. It shows the version, or the diff of two versions, that the URL selects. */
 import { useMemo } from "preact/hooks";
-import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/subjects.js";
+import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/schema-subject-view-types.js";
 import { AddSchema } from "../changes/add-schema.js";
 import { count, plural } from "../kit/format.js";
 import { Card, Empty, Facts, Field, Loaded, Notice, Page } from "../kit/components.js";
 import { href, setParams, subjectHref, useParam } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
 import { Text } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { save } from "../records/download.js";
-import { aroundChanges, differenceOf, type Line } from "./difference.js";
-import { Listing } from "./listing.js";
+import { aroundChanges, differenceOf, type Line } from "./line-diff.js";
+import { Listing } from "./schema-source-view.js";
 import { prettyLines } from "./pretty-print.js";
 import { RegistryOff, SCHEMAS_EVERY_MS } from "./subjects-page.js";
 import { TYPE_NAMES } from "./type-names.js";

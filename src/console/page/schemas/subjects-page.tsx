@@ -1,14 +1,14 @@
 /** The page that lists the subjects of the schema registry. */
-import type { SubjectRow, SubjectsView } from "../../../protocol/reports/subjects.js";
+import type { SubjectRow, SubjectsView } from "../../../protocol/reports/schema-subject-view-types.js";
 import { AddSchema } from "../changes/add-schema.js";
 import { plural } from "../kit/format.js";
-import { Filter, Pager, useList } from "../kit/list.js";
+import { Filter, Pager, useList } from "../kit/list-filter-controls.js";
 import { Command, Empty, Loaded, Page } from "../kit/components.js";
 import { href, subjectHref, useRoute } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
 import { Text } from "../kit/escaped-text.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { TYPE_NAMES } from "./type-names.js";
 
 /** The poll interval is long, because schemas rarely change. */

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { SessionView } from "../../../protocol/reports/console-session.js";
 import { post } from "../kit/api.js";
-import { Search } from "../kit/list.js";
+import { Search } from "../kit/list-filter-controls.js";
 import { go, href, setParams, useRoute } from "../kit/route.js";
 import { ThemeSwitch } from "./theme.js";
 

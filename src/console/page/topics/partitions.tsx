@@ -1,7 +1,7 @@
-import type { PartitionRow, TopicView } from "../../../protocol/reports/topics.js";
+import type { PartitionRow, TopicView } from "../../../protocol/reports/topic-view-types.js";
 import { MovePartition } from "../changes/move-replicas.js";
 import { bytes, count } from "../kit/format.js";
-import { Pager } from "../kit/list.js";
+import { Pager } from "../kit/list-filter-controls.js";
 import { Badge, Card } from "../kit/components.js";
 import { partitionHref, topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";

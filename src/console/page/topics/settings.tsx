@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import type { SettingRow } from "../../../protocol/reports/topics.js";
-import { SettingDialog } from "../changes/topic-changes.js";
+import type { SettingRow } from "../../../protocol/reports/topic-view-types.js";
+import { SettingDialog } from "../changes/topic-edit-dialogs.js";
 import { bytes, duration } from "../kit/format.js";
-import { Filter } from "../kit/list.js";
+import { Filter } from "../kit/list-filter-controls.js";
 import { Badge, Card, Empty } from "../kit/components.js";
 import { useParam } from "../kit/route.js";
 import { useSession } from "../kit/session.js";

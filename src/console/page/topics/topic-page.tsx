@@ -1,14 +1,14 @@
 /** The page for one topic: partitions, traffic, records and settings. */
-import type { PartitionSort, TopicRow, TopicView } from "../../../protocol/reports/topics.js";
+import type { PartitionSort, TopicRow, TopicView } from "../../../protocol/reports/topic-view-types.js";
 import { MoveTopic } from "../changes/move-replicas.js";
-import { AddPartitions, DeleteTopic, EmptyTopic } from "../changes/topic-changes.js";
+import { AddPartitions, DeleteTopic, EmptyTopic } from "../changes/topic-edit-dialogs.js";
 import { TrafficCharts } from "../cluster/traffic.js";
 import { GroupTable } from "../groups/group-table.js";
 import { bytes, count, plural } from "../kit/format.js";
-import { useList } from "../kit/list.js";
+import { useList } from "../kit/list-filter-controls.js";
 import { Card, Empty, Loaded, Notice, Page, Tabs } from "../kit/components.js";
 import { href, topicHref, useParam } from "../kit/route.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Advice, Gaps } from "../kit/links-and-labels.js";
 import { RecordsTab } from "../records/records-tab.js";
 import { Partitions } from "./partitions.js";

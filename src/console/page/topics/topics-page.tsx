@@ -1,15 +1,15 @@
 /** The page that lists the topics, and its table. */
 import type { ComponentChildren } from "preact";
-import type { TopicSort, TopicsView, TopicRow } from "../../../protocol/reports/topics.js";
+import type { TopicSort, TopicsView, TopicRow } from "../../../protocol/reports/topic-view-types.js";
 import { CreateTopic } from "../changes/create-topic.js";
 import { byteRate } from "../cluster/traffic.js";
 import { plural, bytes, count } from "../kit/format.js";
-import { Filter, Pager, Toggle, useList } from "../kit/list.js";
+import { Filter, Pager, Toggle, useList } from "../kit/list-filter-controls.js";
 import { Command, Empty, Loaded, Page, Badge } from "../kit/components.js";
 import { href, useRoute } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, type Order, Table } from "../kit/table.js";
-import { useView } from "../kit/use-view.js";
+import { useView } from "../kit/use-polled-data.js";
 import { Gaps, Amount, HEALTH_TONES, TopicLink } from "../kit/links-and-labels.js";
 
 export function TopicsPage() {

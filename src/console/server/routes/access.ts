@@ -6,9 +6,9 @@ import * as acls from "../../../tools/console-views/access/acls.js";
 import * as brokers from "../../../tools/console-views/access/broker-settings.js";
 import * as quotas from "../../../tools/console-views/access/quotas.js";
 import * as users from "../../../tools/console-views/access/users.js";
-import { type Body, required, text, texts } from "../body.js";
-import { changeRoutes } from "../change-routes.js";
-import type { Routes } from "../route.js";
+import { type Body, required, text, texts } from "../json-body-fields.js";
+import { changeRoutes } from "../preview-apply-route-builder.js";
+import type { Routes } from "../route-types.js";
 
 const RULE = ["principal", "permission", "type", "pattern", "name", "host", "operations"] as const;
 

@@ -1,5 +1,5 @@
 /** Routes for the cluster overview, the quorum and topics. */
-import { addressText } from "../../../platform/world/address.js";
+import { addressText } from "../../../platform/world/host-port-format.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { adviserFor } from "../../../tools/common/suggested-commands.js";
 import { advised } from "../../../tools/explain/explain.js";
@@ -8,7 +8,7 @@ import { overview } from "../../../tools/console-views/overview.js";
 import { sortsOf } from "../../../tools/console-views/paging.js";
 import { quorumView } from "../../../tools/console-views/quorum.js";
 import { PARTITION_SORTS, TOPIC_SORTS, topicsView, topicView } from "../../../tools/console-views/topics.js";
-import type { Routes } from "../route.js";
+import type { Routes } from "../route-types.js";
 
 export const CLUSTER_ROUTES: Routes = {
   overview: {

@@ -3,7 +3,7 @@ import { advised, groupRebalances } from "../../../tools/explain/explain.js";
 import { ViewCache } from "../../../tools/console-views/activity/view-cache.js";
 import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../../tools/console-views/groups.js";
 import { sortsOf } from "../../../tools/console-views/paging.js";
-import type { Routes } from "../route.js";
+import type { Routes } from "../route-types.js";
 
 export const GROUP_ROUTES: Routes = {
   groups: {

@@ -1,8 +1,8 @@
 /** Parses the form for producing a record from a request body. */
-import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change-requests.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/console-change-forms.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { INT32_MAX, wholeNumber } from "../../../tools/common/input-values.js";
-import { type Body, required, text, texts } from "../body.js";
+import { INT32_MAX, wholeNumber } from "../../../tools/common/parse-option-values.js";
+import { type Body, required, text, texts } from "../json-body-fields.js";
 
 const FORMS = ["text", "hex", "null", "same", "schema"] as const;
 

@@ -8,9 +8,9 @@ import {
   wholeRecord,
 } from "../../../tools/console-views/record-browser.js";
 import { CodecCache } from "../../../tools/schemas/codec-cache.js";
-import type { RecordsQuery } from "../../../protocol/reports/records.js";
-import { type Body, required, text, texts } from "../body.js";
-import type { Routes } from "../route.js";
+import type { RecordsQuery } from "../../../protocol/reports/record-view-types.js";
+import { type Body, required, text, texts } from "../json-body-fields.js";
+import type { Routes } from "../route-types.js";
 
 const LONG_POLL_MS = 10_000;
 

@@ -1,13 +1,13 @@
 /** Routes for the schema registry's subjects. */
 import { UsageError } from "../../../client/cluster/errors.js";
 import { RegistryResponseError } from "../../../client/schemas/errors.js";
-import { INT32_MAX } from "../../../tools/common/input-values.js";
+import { INT32_MAX } from "../../../tools/common/parse-option-values.js";
 import { applyAddSchema, previewAddSchema } from "../../../tools/console-views/changes/add-schema.js";
 import { subjectsView, subjectView, versionOfId } from "../../../tools/console-views/subjects.js";
-import { required, texts } from "../body.js";
-import { changeRoutes } from "../change-routes.js";
+import { required, texts } from "../json-body-fields.js";
+import { changeRoutes } from "../preview-apply-route-builder.js";
 import { HttpError } from "../responses.js";
-import type { Routes } from "../route.js";
+import type { Routes } from "../route-types.js";
 
 export const SUBJECT_ROUTES: Routes = {
   subjects: { get: ({ client, query }) => subjectsView(client, query.list(["name"])).catch(throwAsHttpError) },

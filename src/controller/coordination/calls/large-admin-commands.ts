@@ -1,11 +1,11 @@
 /** Processes an admin command with thousands of items in pieces, so that it does not block the controller. */
 import type { Clock } from "../../../platform/world/clock.js";
-import type { AdminCommand, AdminReply } from "../admin.js";
-import { decideAdmin } from "../decide/admin.js";
+import type { AdminCommand, AdminReply } from "../admin-command-types.js";
+import { decideAdmin } from "../decide/dispatch-admin-command.js";
 import type { DecideContext } from "../decide/context.js";
 import { joined, splitAdminCommand } from "../decide/split-admin-command.js";
 import { PARTITIONS_MAX } from "../decide/topics.js";
-import type { DecisionLog, Outcome } from "../decision-log.js";
+import type { DecisionLog, Outcome } from "../metadata-storage-interface.js";
 
 /** Yields to the event loop between pieces. A piece does not wait for the previous piece to commit. */
 export async function decideInPieces(

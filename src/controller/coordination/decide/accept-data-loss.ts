@@ -8,20 +8,25 @@
  * - The leader is alone in the ISR and has rewritten its corrupt log. The result is a new leader epoch, which makes a
  *   coordinator reload the partition.
  */
-import { epoch, NO_UUID, type NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { epoch, NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { isCordoned } from "../../metadata/cordon.js";
 import { firstNewOffset, firstNewOffsetName } from "../../metadata/offset-after-data-loss.js";
-import { registeredBroker, replicationFactor, type MetadataImage, type PartitionImage } from "../../metadata/image.js";
-import type { ReassignedRow } from "../../metadata/partition-columns.js";
+import {
+  registeredBroker,
+  replicationFactor,
+  type MetadataImage,
+  type PartitionImage,
+} from "../../metadata/image-interfaces.js";
+import type { ReassignedRow } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/give-up-partition.js";
-import type { AdminReply, CommandOf } from "../admin.js";
+import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/force-partition-recovery-api.js";
+import type { AdminReply, CommandOf } from "../admin-command-types.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed } from "./partition-change.js";
-import { Racks } from "../../../platform/base/racks.js";
+import { Racks } from "../../../platform/base/rack-spread.js";
 import { place } from "./placement.js";
 
 /** The availability of a replica. A broker that is "down" may return, while "gone" means unregistered. */

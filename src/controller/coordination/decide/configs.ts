@@ -2,11 +2,17 @@
  * Alters the dynamic settings of topics, groups, brokers and client metrics subscriptions (KIP-226, KIP-339). Names,
  * types and ranges are validated separately for each resource.
  */
-import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
+import type {
+  AdminReply,
+  AdminResult,
+  CommandOf,
+  ConfigAlteration,
+  ConfigReplacement,
+} from "../admin-command-types.js";
 import { brokerSetting, type BrokerSettingName } from "../../metadata/broker-settings.js";
 import { droppedText } from "../../metadata/removed-kafka-settings.js";
 import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { CORDONED } from "../../metadata/cordon.js";
 import {
   groupSetting,
@@ -14,11 +20,11 @@ import {
   groupSettingValues,
   wrongGroupSetting,
 } from "../../metadata/group-settings.js";
-import type { ConfigType } from "../../metadata/image.js";
+import type { ConfigType } from "../../metadata/image-interfaces.js";
 import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
-import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/setting-value.js";
+import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/parse-setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import {
   topicSetting,
@@ -27,7 +33,7 @@ import {
   isTopicSettingName,
 } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/wire-phrases.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/stable-error-message-phrases.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";

@@ -1,6 +1,6 @@
 /** The inputs of a controller decision, other than the metadata image. */
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { BrokerDefaults } from "../../metadata/setting-layers.js";
 import type { Disk } from "../../../platform/world/disk.js";

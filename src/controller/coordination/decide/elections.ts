@@ -1,9 +1,9 @@
 /** Partition leader elections: on request, to restore preferred leaders, and when no replica is eligible. */
-import type { Epoch, NodeId } from "../../../platform/base/ids.js";
-import type { AdminReply, AdminResult, CommandOf } from "../admin.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { PartitionImage } from "../../metadata/image.js";
-import type { RowFacts } from "../../metadata/partition-columns.js";
+import type { Epoch, NodeId } from "../../../platform/base/branded-id-types.js";
+import type { AdminReply, AdminResult, CommandOf } from "../admin-command-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { PartitionImage } from "../../metadata/image-interfaces.js";
+import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";

@@ -2,10 +2,10 @@
  * Raises the feature level once all nodes support it. This is irreversible, because older builds cannot read the new
  * records. The controller therefore waits for a rollback window after an upgrade, unless a client needs a new feature.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { FEATURE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
-import type { AdminReply } from "../admin.js";
+import type { AdminReply } from "../admin-command-types.js";
 import { clusterSetting, type ControllerBuild, type DecideContext, type Decision } from "./context.js";
 
 const UNDO_MS = "kontiki.upgrade.undo.ms";

@@ -2,10 +2,10 @@
  * The ISR changes by compare-and-set (KIP-497). A replica that is fenced or of another incarnation cannot join it
  * (KIP-841, KIP-903). A change may complete a reassignment.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { IsrChange, IsrOutcome } from "../coordination.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { PartitionImage } from "../../metadata/image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { IsrChange, IsrOutcome } from "../broker-facing-interface.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";

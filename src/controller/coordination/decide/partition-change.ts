@@ -1,9 +1,9 @@
 /** Pure functions that compute a partition's next leader, ISR and ELR (KIP-497, KIP-841, KIP-903, KIP-966). */
-import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image.js";
+import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import type { RowFacts } from "../../metadata/partition-columns.js";
+import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import { conditionOf, withoutAwaited } from "../../metadata/replica-disk-condition.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";

@@ -1,11 +1,11 @@
 /** Assigns replicas to brokers, and validates manual assignments. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import { registeredBroker } from "../../metadata/image.js";
-import { REPLICAS_MAX } from "../../metadata/partition-columns.js";
-import { rackCount, Racks } from "../../../platform/base/racks.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import { registeredBroker } from "../../metadata/image-interfaces.js";
+import { REPLICAS_MAX } from "../../metadata/packed-partition-table.js";
+import { rackCount, Racks } from "../../../platform/base/rack-spread.js";
 import { isAlive } from "./context.js";
 
 export interface Placeable {

@@ -1,6 +1,6 @@
 /** Allocates producer ids to brokers in blocks, so that producers do not wait for the controller (KIP-730). */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { Decision } from "./context.js";
 
 const BLOCK_IDS = 1000;

@@ -6,11 +6,11 @@
  *     replicas 1 2 3 ──request 4 2 1──▶ 4 2 1 3 (adding 4, removing 3) ──4 in the ISR──▶ 4 2 1
  *                    ◀─────cancel──────
  */
-import { epoch, NO_UUID, type NodeId } from "../../../platform/base/ids.js";
-import type { AdminReply, AdminResult, CommandOf } from "../admin.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { PartitionImage } from "../../metadata/image.js";
-import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/partition-columns.js";
+import { epoch, NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { AdminReply, AdminResult, CommandOf } from "../admin-command-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { PartitionImage } from "../../metadata/image-interfaces.js";
+import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { checkReplicas, AdminItemError } from "./placement.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";

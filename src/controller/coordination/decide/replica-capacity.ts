@@ -1,7 +1,7 @@
 /** Rejects new partitions that a broker has no memory for: it would run out of heap, and again after each restart. */
-import type { NodeId } from "../../../platform/base/ids.js";
-import { replicasMax } from "../../../platform/world/memory-shares.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { replicasMax } from "../../../platform/world/memory-budget-split.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { AdminItemError } from "./placement.js";
 
 /** Counts the replicas that one admin command adds to each broker. */

@@ -8,9 +8,9 @@
  * copy. A slow leader must first resign (leadership-handover.ts), because only it knows which follower has its acks=1
  * records.
  */
-import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { PartitionImage } from "../../metadata/image.js";
+import { NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import {
   awaitedDigest,
@@ -20,7 +20,7 @@ import {
   type ReplicaCondition,
 } from "../../metadata/replica-disk-condition.js";
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { ConditionReport } from "../coordination.js";
+import type { ConditionReport } from "../broker-facing-interface.js";
 import { isAlive, type DecideContext } from "./context.js";
 import {
   changeBlock,

@@ -2,9 +2,9 @@
  * The log end offsets that replicas report for partitions without an eligible leader. They are kept only in memory,
  * because brokers repeat them in every heartbeat, including to a new controller.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { LogEnd } from "../coordination.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { LogEnd } from "../broker-facing-interface.js";
 import { waitsForEnds, type ReportedEnd } from "./elections.js";
 
 export class ReportedEnds {

@@ -2,9 +2,9 @@
  * Alters ACLs, users and quotas. The forwarding broker has validated the values, so this module checks only existence
  * and size limits.
  */
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { MetadataRecord } from "../../metadata/records.js";
-import type { AdminReply, AdminResult, CommandOf, SecurityAlteration } from "../admin.js";
+import type { AdminReply, AdminResult, CommandOf, SecurityAlteration } from "../admin-command-types.js";
 import type { DecideContext, Decision } from "./context.js";
 import { olderNodes } from "./feature-upgrade.js";
 

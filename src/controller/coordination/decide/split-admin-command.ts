@@ -3,7 +3,7 @@
  * event loop time and produces a small log entry, so heartbeats are not delayed. Items have independent results, so
  * splitting does not change the reply.
  */
-import type { AdminCommand, AdminReply, AdminResult } from "../admin.js";
+import type { AdminCommand, AdminReply, AdminResult } from "../admin-command-types.js";
 
 /** A piece of this many items takes tens of milliseconds to process. */
 const PIECE_ITEMS = 200;

@@ -2,13 +2,13 @@
  * Creates topics, deletes topics and adds partitions. Each item of a request succeeds or fails independently, with the
  * same errors as in Kafka.
  */
-import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
-import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
+import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin-command-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { isCordoned } from "../../metadata/cordon.js";
 import { defaultReplicationFactor, tooFewBrokers } from "../../metadata/default-replication-factor.js";
-import { REPLICAS_MAX, type PartitionState } from "../../metadata/partition-columns.js";
-import { rackCount } from "../../../platform/base/racks.js";
+import { REPLICAS_MAX, type PartitionState } from "../../metadata/packed-partition-table.js";
+import { rackCount } from "../../../platform/base/rack-spread.js";
 import { replay } from "../../metadata/replay.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import {
@@ -19,7 +19,7 @@ import {
   SCHEMAS_TOPIC,
   topicNameFault,
 } from "../../metadata/topic-name.js";
-import { schemasDeletedRecord } from "../../metadata/schema-ids.js";
+import { schemasDeletedRecord } from "../../metadata/schema-id-reuse-prevention.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText, isTopicSettingName } from "../../metadata/topic-settings.js";
 import { checkAssignment, placeWithFenced, AdminItemError } from "./placement.js";

@@ -9,7 +9,7 @@
  *
  * A false suspicion costs some leader changes, whereas a false fencing removes the broker from every ISR.
  */
-import type { BrokerState } from "../../metadata/cluster-image.js";
+import type { BrokerState } from "../../metadata/image-implementation.js";
 
 export type Liveness = "alive" | "suspect" | "fenced";
 

@@ -3,12 +3,12 @@
  * (broker-liveness.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker
  * is dead, provided that it was reachable at that address before (reachable-addresses.ts).
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { BrokerState, ClusterImage } from "../../metadata/image-implementation.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import {
   coordinatesUntilMs,
   isLate,

@@ -4,11 +4,11 @@
  * refuse connections even for live brokers. Every controller probes, since any of them may become active.
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 
 const DIAL_MS = 1_000;
 /** Probes are retried, because a DNS name or a port mapping may appear late. */

@@ -2,12 +2,12 @@
  * Updates all partitions of a broker in blocks. Each block is committed before the next, which lets other work run. A
  * deposed controller stops, and its successor starts over; partitions that are already updated produce no records.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { World } from "../../../platform/world/world.js";
-import type { fenceBlock } from "../decide/brokers.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { fenceBlock } from "../decide/broker-lifecycle-records.js";
 import type { DecideContext } from "../decide/context.js";
 import { START, type Block, type Cursor } from "../decide/partition-change.js";
-import type { DecisionLog } from "../decision-log.js";
+import type { DecisionLog } from "../metadata-storage-interface.js";
 
 /** The retry delay for a block that was rejected because too many records are uncommitted. */
 const BUSY_MS = 20;

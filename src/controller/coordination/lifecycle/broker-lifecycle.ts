@@ -3,10 +3,10 @@
  * partitions do not delay other requests. Operations are serialized per broker, so a broker cannot register while
  * leadership is still moving off its old incarnation. A new controller first completes interrupted operations.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { DrainCause, FenceCause } from "../../../platform/base/events.js";
-import type { EventName } from "../../../platform/world/events.js";
-import type { World } from "../../../platform/world/world.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { DrainCause, FenceCause } from "../../../platform/base/cluster-event-types.js";
+import type { EventName } from "../../../platform/world/log-event-names.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import {
   majorityRemainsWithout,
   decideRegister,
@@ -17,11 +17,11 @@ import {
   unfenceBlock,
   type RegisterReply,
   type Registering,
-} from "../decide/brokers.js";
+} from "../decide/broker-lifecycle-records.js";
 import type { DecideContext } from "../decide/context.js";
 import { clearSlowBlock } from "../decide/replica-disk-conditions.js";
-import type { DecisionLog, Outcome } from "../decision-log.js";
-import type { Absence } from "../events/metadata-events.js";
+import type { DecisionLog, Outcome } from "../metadata-storage-interface.js";
+import type { Absence } from "../events/events-from-metadata-changes.js";
 import { walkPartitions, type WalkParts } from "./batched-partition-updates.js";
 
 export interface BrokerLifecycleHooks {

@@ -4,10 +4,10 @@
  */
 import { FEATURE_LEVEL } from "../../metadata/records.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { DecideContext } from "../decide/context.js";
 import { lookAtUpgrade, undoMs, type ReadySince } from "../decide/feature-upgrade.js";
-import type { DecisionLog } from "../decision-log.js";
+import type { DecisionLog } from "../metadata-storage-interface.js";
 
 const LOOK_MS = 1_000;
 

@@ -2,12 +2,12 @@
  * Moves leadership back to preferred replicas: periodically, as in Kafka, and soon after a broker has restarted.
  * Otherwise the first broker to return from a full restart would lead everything until the next periodic check.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { isAlive, type DecideContext } from "../decide/context.js";
 import { isCatchingUp, isDisplaced, rebalanceRecords } from "../decide/elections.js";
-import type { DecisionLog } from "../decision-log.js";
+import type { DecisionLog } from "../metadata-storage-interface.js";
 import type { SettingsReader } from "../../metadata/broker-settings.js";
 
 /** The maximum number of partitions whose leadership moves in one batch. */

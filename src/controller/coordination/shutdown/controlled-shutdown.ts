@@ -6,8 +6,8 @@
  *     stays ──▶ asks ──approved, or timed out──▶ moves ──▶ safe
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { UNDECIDED, type ShutdownDecision } from "./shutdown-approval.js";
 
 export type ControlledShutdown = Pick<ShutdownRequest, "standing" | "leave" | "stay" | "ask">;

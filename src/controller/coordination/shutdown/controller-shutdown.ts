@@ -3,11 +3,16 @@
  * directly to the active controller. If the node is itself the active controller, it transfers leadership before
  * exiting.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
-import { CallStream } from "../calls/call-stream.js";
-import { SESSION, type ControllerAddress, type ControllerResponse, type RequestOf } from "../wire.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { CallStream } from "../calls/request-multiplexer.js";
+import {
+  SESSION,
+  type ControllerAddress,
+  type ControllerResponse,
+  type RequestOf,
+} from "../broker-controller-messages.js";
 import type { ShutdownQueue } from "./shutdown-queue.js";
 import { ShutdownRequest } from "./controlled-shutdown.js";
 

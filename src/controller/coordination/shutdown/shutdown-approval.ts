@@ -3,8 +3,8 @@
  * stays available without it, unless all running nodes are stopping. During a rolling update, Kubernetes deletes the
  * next pod even if another pod is down, so only the cluster itself can delay the shutdown.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { Impact } from "./impact.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Impact } from "./partition-availability-impact.js";
 
 /** The response to a node that wants to stop. */
 export interface ShutdownDecision {

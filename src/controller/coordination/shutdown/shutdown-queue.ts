@@ -2,13 +2,13 @@
  * Tracks and approves shutdown requests on the active controller. Nodes repeat their request in every heartbeat, so a
  * new controller soon rebuilds this state.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { ClusterImage } from "../../metadata/cluster-image.js";
-import type { World } from "../../../platform/world/world.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../../metadata/image-implementation.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { DecideContext } from "../decide/context.js";
 import { START, type Cursor } from "../decide/partition-change.js";
-import type { Heartbeat, HeartbeatResponse } from "../wire.js";
-import { impactBlock, merged, NO_IMPACT, type Impact } from "./impact.js";
+import type { Heartbeat, HeartbeatResponse } from "../broker-controller-messages.js";
+import { impactBlock, merged, NO_IMPACT, type Impact } from "./partition-availability-impact.js";
 import { decideShutdown, UNDECIDED, type ShutdownDecision, type StopView } from "./shutdown-approval.js";
 
 export interface StopFacts {

@@ -3,12 +3,12 @@
  * up to date as its own, and persists the vote before sending it. The Raft paper, §5.2 and §5.4.1; Ongaro's thesis,
  * §3.10 (leadership transfer) and §9.6 (pre-vote, KIP-996).
  */
-import { isQuorum } from "../members.js";
+import { isQuorum } from "../membership-codec-and-majority.js";
 import { memberKey, ORIGIN, type MemberKey } from "../types.js";
-import { isAsComplete } from "./entries.js";
+import { isAsComplete } from "./in-memory-log.js";
 import { becomeLeader } from "./leader.js";
 import type { Message, MessageOf } from "./messages.js";
-import { learnRenewal, renewalLeftMs } from "./lease-renewal.js";
+import { learnRenewal, renewalLeftMs } from "./broker-lease-window.js";
 import {
   enterTerm,
   mayCampaign,

@@ -2,8 +2,8 @@
 import { assert } from "../../../platform/base/assert.js";
 import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
 import type { MessageOf } from "./messages.js";
-import { trustLeader } from "./timeouts.js";
-import { extendRenewal } from "./lease-renewal.js";
+import { trustLeader } from "./adaptive-election-timeouts.js";
+import { extendRenewal } from "./broker-lease-window.js";
 import type { Out, Raft } from "./state.js";
 
 /** A message from the leader of this term arrived. */

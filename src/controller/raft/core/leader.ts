@@ -3,14 +3,14 @@
  * paper, §5.4.2 (commits); Ongaro's thesis, §3.10 (leadership transfer) and §4.2.2 (a leader that removes itself).
  */
 import { assert } from "../../../platform/base/assert.js";
-import { decodeMembership, isVoter, quorumValue } from "../members.js";
+import { decodeMembership, isVoter, quorumValue } from "../membership-codec-and-majority.js";
 import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
 import { mayChange } from "./membership.js";
 import { minLeaderTimeoutMs, type MessageOf } from "./messages.js";
-import { noteDelay } from "./timeouts.js";
-import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
+import { noteDelay } from "./adaptive-election-timeouts.js";
+import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./replication-to-follower.js";
 import { confirmReads } from "./reads.js";
-import { beginRound } from "./lease-renewal.js";
+import { beginRound } from "./broker-lease-window.js";
 import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
 
 /** The maximum delay before followers are sent a new commit index while later entries are still uncommitted. */

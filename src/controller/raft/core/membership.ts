@@ -2,7 +2,7 @@
  * Membership changes add or remove one voter at a time, and take effect when their entry is appended. Ongaro's thesis,
  * §4.1, with his correction on raft-dev in 2015.
  */
-import { votersChanged } from "../members.js";
+import { votersChanged } from "../membership-codec-and-majority.js";
 import { memberKey, type Membership } from "../types.js";
 import type { Raft } from "./state.js";
 

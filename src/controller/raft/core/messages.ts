@@ -1,5 +1,5 @@
 /** Messages between members, and the core's events and effects. */
-import type { LeaderLossCause } from "../../../platform/base/events.js";
+import type { LeaderLossCause } from "../../../platform/base/cluster-event-types.js";
 import type { Entry, HardState, Index, LogPoint, MemberKey, Snapshot, Term } from "../types.js";
 
 export type Message =
@@ -120,7 +120,10 @@ export type Effect =
   | { readonly do: "repaired" };
 
 export interface Timing {
-  /** The base election timeout. The effective timeout is between half and twice this value (timeouts.ts). */
+  /**
+   * The base election timeout. The effective timeout is between half and twice this value
+   * (adaptive-election-timeouts.ts).
+   */
   readonly electionMs: number;
   readonly heartbeatMs: number;
   /** The maximum number of unacknowledged appends per follower. */

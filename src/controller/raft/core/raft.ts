@@ -8,7 +8,7 @@
  * Import order: state ◀ timeouts, renewal ◀ membership, progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
-import type { LeaderLossCause } from "../../../platform/base/events.js";
+import type { LeaderLossCause } from "../../../platform/base/cluster-event-types.js";
 import type { MemberKey, Snapshot } from "../types.js";
 import {
   countVotes,
@@ -35,7 +35,7 @@ import {
   tryCommit,
 } from "./leader.js";
 import type { Effect, Event, Message } from "./messages.js";
-import { checkQuorum, onProcessPause } from "./timeouts.js";
+import { checkQuorum, onProcessPause } from "./adaptive-election-timeouts.js";
 import { onRead } from "./reads.js";
 import { checkRaft, Out, stepDown, type Raft } from "./state.js";
 

@@ -2,8 +2,8 @@
  * Linearizable reads without clocks (ReadIndex). A read returns the commit index once a quorum has confirmed that this
  * member was still the leader after the read began. Ongaro's thesis, §6.4.
  */
-import { isQuorum } from "../members.js";
-import { announce } from "./progress.js";
+import { isQuorum } from "../membership-codec-and-majority.js";
+import { announce } from "./replication-to-follower.js";
 import type { Out, Raft } from "./state.js";
 
 export function onRead(raft: Raft, id: number, out: Out): void {

@@ -3,7 +3,7 @@
  * deferring messages until writes are durable.
  */
 import { assert } from "../../../platform/base/assert.js";
-import { isVoter } from "../members.js";
+import { isVoter } from "../membership-codec-and-majority.js";
 import {
   memberKey,
   type Entry,
@@ -15,7 +15,7 @@ import {
   type Snapshot,
   type Term,
 } from "../types.js";
-import type { Entries } from "./entries.js";
+import type { Entries } from "./in-memory-log.js";
 import type { Effect, Message, MessageOf, Timing } from "./messages.js";
 
 export interface Raft {

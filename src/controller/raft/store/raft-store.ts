@@ -1,26 +1,26 @@
 /**
  * The quorum's storage. Writes are made durable in groups, one group at a time, and snapshots are separate files. A
- * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (quorum-disk-space.ts).
+ * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (full-disk-handling.ts).
  *
- *     <directory>/meta.properties                 cluster, node and directory ids (identity.ts)
+ *     <directory>/meta.properties                 cluster, node and directory ids (meta-properties.ts)
  *     <directory>/.ballast                        space reserved for the log on a full disk
  *     <directory>/log/<first index>.log           segments (log-files.ts, log-recovery.ts)
  *                     <index>-<term>.snapshot     the two newest snapshots (snapshot-files.ts)
  *                     vote                        term and vote, as one checksummed record
- *                     durable                     lower bound of the durable end (durable-index.ts)
+ *                     durable                     lower bound of the durable end (synced-index-checkpoint.ts)
  *                     repairing                   exists while the log may lack acknowledged entries
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { moveFiles, tryRenameDirectory } from "../../../platform/world/move-directory.js";
-import type { World } from "../../../platform/world/world.js";
-import { Entries } from "../core/entries.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { Entries } from "../core/in-memory-log.js";
 import type { Effect } from "../core/messages.js";
 import type { Restored } from "../core/state.js";
 import { LogFiles } from "./log-files.js";
 import { recoverLog, type RecoveredLog } from "./log-recovery.js";
-import { DurableIndex } from "./durable-index.js";
-import { NO_RETRY, type FullDiskRetry } from "./quorum-disk-space.js";
+import { DurableIndex } from "./synced-index-checkpoint.js";
+import { NO_RETRY, type FullDiskRetry } from "./full-disk-handling.js";
 import { SnapshotFiles } from "./snapshot-files.js";
 import { sealed, unsealed } from "./store-format.js";
 import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";

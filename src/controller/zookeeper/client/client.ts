@@ -6,7 +6,7 @@
  *     session.ts     one session over many connections: request-queue.ts, watches.ts, server-selection.ts
  *     connection.ts  one connection: frames, pings, timeouts
  */
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { JuteError, type JuteReader, type JuteWriter } from "../wire/jute.js";
 import {
   type Change,

@@ -9,7 +9,7 @@
 import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { Connection, ConnectionEnd, Remote } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { JuteError, JuteReader, JuteWriter } from "../wire/jute.js";
 import {
   type ConnectRequest,

@@ -1,6 +1,6 @@
 /** Picks the next server to connect to, with backoff, and remembers why the others failed. */
 import { backoffMs } from "../../../platform/base/backoff.js";
-import { addressText } from "../../../platform/world/address.js";
+import { addressText } from "../../../platform/world/host-port-format.js";
 import { NetworkFault, type Remote } from "../../../platform/world/network.js";
 import type { Random } from "../../../platform/world/random.js";
 

@@ -11,11 +11,11 @@
  * connection.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import { addressText } from "../../../platform/world/address.js";
-import { Reminder } from "../../../platform/world/warning-reminder.js";
+import { addressText } from "../../../platform/world/host-port-format.js";
+import { Reminder } from "../../../platform/world/repeating-warning.js";
 import type { Remote } from "../../../platform/world/network.js";
 import { within } from "../../../platform/world/promise-timeout.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { type JuteReader, JuteWriter } from "../wire/jute.js";
 import { type ConnectResponse, OPCODES, type WatchEvent, XIDS } from "../wire/messages.js";
 import { Counters, type ReplyHeader, ServerConnection } from "./connection.js";

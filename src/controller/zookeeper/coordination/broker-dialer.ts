@@ -3,13 +3,13 @@
  * znode exists, since only the znode determines liveness.
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { encodeCall } from "../../coordination/calls/envelope.js";
 import type { BrokerSessions } from "../../coordination/broker-session-server.js";
-import { LEAD, type Push } from "../../coordination/wire.js";
+import { LEAD, type Push } from "../../coordination/broker-controller-messages.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 
 const REDIAL = { firstMs: 20, maxMs: 1_000 };
 

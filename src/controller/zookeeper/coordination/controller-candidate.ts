@@ -2,14 +2,14 @@
  * This broker's candidacy for controller. It creates `/controller` whenever that znode is missing, and is the active
  * controller while it owns the znode.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import { RoleHistory } from "../../../platform/base/role-history.js";
-import type { ZooKeeperRole } from "../../../protocol/reports/quorum.js";
-import type { World } from "../../../platform/world/world.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { RoleHistory } from "../../../platform/base/election-role-history.js";
+import type { ZooKeeperRole } from "../../../protocol/reports/quorum-view-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ZooKeeper } from "../client/client.js";
 import { ElectedController, type ControllerConfig } from "./elected-controller.js";
 import { claimControl, resignControl, whoControls } from "./election.js";
-import { ZnodeError } from "./znodes.js";
+import { ZnodeError } from "./znode-json-formats.js";
 
 const RETRY_MS = 50;
 /** The retry interval while a znode is unreadable, which an operator has to repair. */

@@ -7,23 +7,23 @@
  *                                     ▲
  *                    /brokers/ids ────┘ live brokers
  */
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { ActiveController, logTopics } from "../../coordination/active-controller.js";
 import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
 import { bootstrapRecords } from "../../coordination/decide/bootstrap-records.js";
-import { noteMetadata } from "../../coordination/events/metadata-events.js";
+import { noteMetadata } from "../../coordination/events/events-from-metadata-changes.js";
 import type { RebalanceSettings } from "../../coordination/lifecycle/leader-rebalance.js";
 import type { SessionHost } from "../../coordination/broker-session-server.js";
-import type { ControllerResponse } from "../../coordination/wire.js";
+import type { ControllerResponse } from "../../coordination/broker-controller-messages.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ZooKeeper } from "../client/client.js";
 import { BrokerDialer } from "./broker-dialer.js";
 import { LoadFault, loadMetadata } from "./load-metadata.js";
 import { brokerOf, brokerPath, BROKERS } from "./paths.js";
-import { ZnodeLog, type Fence } from "./znode-log.js";
-import { fromJson, type LivingBroker, ZnodeError } from "./znodes.js";
+import { ZnodeLog, type Fence } from "./fenced-metadata-writer.js";
+import { fromJson, type LivingBroker, ZnodeError } from "./znode-json-formats.js";
 
 export interface ControllerConfig {
   readonly nodeId: NodeId;

@@ -1,11 +1,11 @@
 /**
  * The broker that creates the ephemeral znode `/controller` is elected, and increments the epoch in that transaction.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ZooKeeper } from "../client/client.js";
 import { CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
-import { fromJson, toJson, ZnodeError } from "./znodes.js";
-import type { Fence } from "./znode-log.js";
+import { fromJson, toJson, ZnodeError } from "./znode-json-formats.js";
+import type { Fence } from "./fenced-metadata-writer.js";
 
 /** `taken` means that another broker is the controller. After `unknown`, the attempt should be retried. */
 export type Claim = { readonly kind: "won"; readonly fence: Fence } | { readonly kind: "taken" | "unknown" };

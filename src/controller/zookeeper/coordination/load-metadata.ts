@@ -3,19 +3,19 @@
  * Loading also cleans up after an interrupted predecessor: partly deleted topics, partitions without a state znode, and
  * settings of topics that were never created.
  */
-import { epoch, nodeId } from "../../../platform/base/ids.js";
+import { epoch, nodeId } from "../../../platform/base/branded-id-types.js";
 import { freshRow } from "../../coordination/decide/topics.js";
-import { ClusterImage } from "../../metadata/cluster-image.js";
-import type { PartitionState, ReassignedRow } from "../../metadata/partition-columns.js";
+import { ClusterImage } from "../../metadata/image-implementation.js";
+import type { PartitionState, ReassignedRow } from "../../metadata/packed-partition-table.js";
 import { fromOlder, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { ZkResult, ZooKeeper } from "../client/client.js";
 import type { Change, Stat, ZkError } from "../wire/messages.js";
 import * as paths from "./paths.js";
-import { create, remove } from "./transactions.js";
-import { fenced, type Fence } from "./znode-log.js";
-import { fromJson, readConfig, readRegistration, readState, stateNode, type TopicNode } from "./znodes.js";
+import { create, remove } from "./metadata-diff-to-transactions.js";
+import { fenced, type Fence } from "./fenced-metadata-writer.js";
+import { fromJson, readConfig, readRegistration, readState, stateNode, type TopicNode } from "./znode-json-formats.js";
 
 /** Metadata positions start at the controller epoch shifted by this many bits, so they increase across failovers. */
 export const POSITIONS = 32n;

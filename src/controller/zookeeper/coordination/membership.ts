@@ -6,31 +6,31 @@
  * Unlike in Kafka, a broker receives metadata as ordered, numbered batches instead of per-partition requests, because
  * Kontiki's data plane reads whole images. The amount of data is the same, and each new controller resends all of it.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { CallStream } from "../../coordination/calls/call-stream.js";
-import type { BrokerRegistration } from "../../coordination/coordination.js";
-import type { Registering } from "../../coordination/decide/brokers.js";
-import type { Lease, Membership, SessionPort } from "../../coordination/membership.js";
-import type { ReportScope } from "../../coordination/status-report.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { CallStream } from "../../coordination/calls/request-multiplexer.js";
+import type { BrokerRegistration } from "../../coordination/broker-facing-interface.js";
+import type { Registering } from "../../coordination/decide/broker-lifecycle-records.js";
+import type { Lease, Membership, SessionPort } from "../../coordination/broker-membership-interface.js";
+import type { ReportScope } from "../../coordination/quorum-status-report.js";
 import { BrokerSession } from "../../coordination/broker-session-client.js";
-import type { ControllerResponse } from "../../coordination/wire.js";
-import { ClusterImage } from "../../metadata/cluster-image.js";
-import type { ZooKeeperReport } from "../../../protocol/reports/coordinator-report.js";
-import type { ZooKeeperBrokerState } from "../../../protocol/reports/quorum.js";
+import type { ControllerResponse } from "../../coordination/broker-controller-messages.js";
+import { ClusterImage } from "../../metadata/image-implementation.js";
+import type { ZooKeeperReport } from "../../../protocol/reports/raft-zookeeper-status.js";
+import type { ZooKeeperBrokerState } from "../../../protocol/reports/quorum-view-types.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import { Signal } from "../../../platform/world/signal.js";
-import type { World } from "../../../platform/world/world.js";
+import { Signal } from "../../../platform/world/condition-variable.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { connectZooKeeper, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
 import { Candidate } from "./controller-candidate.js";
 import type { ControllerConfig } from "./elected-controller.js";
-import { ControllerStream } from "./controller-stream.js";
+import { ControllerStream } from "./accept-controller-streams.js";
 import { brokerPath, CONTROLLER } from "./paths.js";
 import { takeProducerIds } from "./producer-ids.js";
 import { joinCluster, prepareNodes, registerBroker, TOO_OLD, unregisterBroker } from "./register.js";
-import { readZnodes, serversSeenBy } from "./status-report.js";
-import { ZnodeError } from "./znodes.js";
-import type { ZnodeLog } from "./znode-log.js";
+import { readZnodes, serversSeenBy } from "./ensemble-status-report.js";
+import { ZnodeError } from "./znode-json-formats.js";
+import type { ZnodeLog } from "./fenced-metadata-writer.js";
 
 export interface ZooKeeperMembershipConfig extends ControllerConfig {
   readonly zookeeper: ZooKeeperConfig;

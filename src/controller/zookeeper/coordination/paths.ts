@@ -1,6 +1,6 @@
 /** The znode paths: Kafka's standard layout, plus `/kontiki` for data that Kafka does not store. */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { KeptType } from "../../metadata/image.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { KeptType } from "../../metadata/image-interfaces.js";
 
 export const CLUSTER_ID = "/cluster/id";
 export const CONTROLLER = "/controller";

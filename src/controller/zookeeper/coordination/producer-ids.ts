@@ -1,9 +1,9 @@
 /** Blocks of producer ids: each broker takes its own from ZooKeeper by compare-and-set, without the controller. */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { Rejection } from "../../coordination/admin.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { Rejection } from "../../coordination/admin-command-types.js";
 import type { ZooKeeper } from "../client/client.js";
 import { PRODUCER_IDS } from "./paths.js";
-import { fromJson, toJson } from "./znodes.js";
+import { fromJson, toJson } from "./znode-json-formats.js";
 
 const BLOCK_IDS = 1000n;
 const TRIES = 100;

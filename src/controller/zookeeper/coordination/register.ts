@@ -2,15 +2,15 @@
  * The steps by which a broker joins a cluster in ZooKeeper: creating the parent znodes, the cluster id and its own
  * znode. A step that fails returns a message with the reason.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import type { BrokerRegistration } from "../../coordination/coordination.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { BrokerRegistration } from "../../coordination/broker-facing-interface.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { createChroot, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
 import type { ZkError } from "../wire/messages.js";
 import { brokerPath, CLUSTER_ID, CONTROLLER, PARENT_ZNODES, REGISTRATIONS } from "./paths.js";
-import { fromJson, toJson, type LivingBroker } from "./znodes.js";
+import { fromJson, toJson, type LivingBroker } from "./znode-json-formats.js";
 
 export const TOO_OLD = "this ZooKeeper version does not support persistent watches: run ZooKeeper 3.6 or later";
 const KAFKA_LIVES_THERE =

@@ -1,5 +1,5 @@
 /** ZooKeeper's four-letter commands on the client port, for telnet and monitoring, with ZooKeeper's output formats. */
-import type { Durations } from "./counters.js";
+import type { Durations } from "./mntr-metrics.js";
 
 /** The reported version, which names the protocol version and the implementation. */
 const VERSION = "3.8.0-kontiki, built on Kontiki's quorum";

@@ -1,16 +1,16 @@
 /** The leader appends the requests of each event loop iteration to the log as one entry, and expires sessions. */
 import { bytesTotal } from "../../../platform/base/bytes.js";
-import { Coalesced } from "../../../platform/base/coalesced.js";
-import type { Quorum, ReadPoint } from "../../raft/quorum.js";
+import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import type { Quorum, ReadPoint } from "../../raft/quorum-interfaces.js";
 import type { RpcStream } from "../../../platform/world/rpc.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { OPCODES } from "../wire/messages.js";
-import type { Counters } from "./counters.js";
+import type { Counters } from "./mntr-metrics.js";
 import { Expiry, type Session } from "./sessions.js";
 import { encodeEntry, encodeRequest, NO_CONNECTION } from "./log-entry.js";
 import { decodeToLeader, encodeSynced, encodeAccepted } from "./leader-follower-messages.js";
-import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
+import { batchLength, type MemberRole, TurnBatch } from "./role-interface.js";
 
 /**
  * The limit for requests queued while the quorum is busy. If the disks fall further behind, clients are disconnected.

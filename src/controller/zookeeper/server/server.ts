@@ -9,17 +9,17 @@
  *                    ▼ │                                               ▼
  *                   tree, sessions, watches ◀──────────────────────  machine
  */
-import type { QuorumConfig } from "../../raft/quorum.js";
-import { startQuorum } from "../../raft/driver.js";
-import { Signal } from "../../../platform/world/signal.js";
-import type { World } from "../../../platform/world/world.js";
+import type { QuorumConfig } from "../../raft/quorum-interfaces.js";
+import { startQuorum } from "../../raft/quorum-implementation.js";
+import { Signal } from "../../../platform/world/condition-variable.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { encodeEvent } from "./responses.js";
 import { ClientConnection, type ServerSide } from "./connection.js";
-import { countedWorld, Counters } from "./counters.js";
+import { countedWorld, Counters } from "./mntr-metrics.js";
 import type { DataTree } from "./data-tree.js";
 import { handleFourLetterWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
 import { ZooKeeperMachine } from "./state-machine.js";
-import { EnsembleMember } from "./ensemble-member.js";
+import { EnsembleMember } from "./leader-follower-switching.js";
 import type { ConnectionKey } from "./sessions.js";
 import { Watches } from "./watches.js";
 

@@ -4,7 +4,7 @@
  * earlier requests and no later ones.
  */
 import { bytesEqual } from "../../../platform/base/bytes.js";
-import type { Leadership, StateMachine } from "../../raft/quorum.js";
+import type { Leadership, StateMachine } from "../../raft/quorum-interfaces.js";
 import { JuteError, JuteReader } from "../wire/jute.js";
 import {
   CHANGE_KINDS,

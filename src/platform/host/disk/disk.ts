@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { promisify } from "node:util";
-import { errorCode } from "../../base/cross-realm.js";
+import { errorCode } from "../../base/cross-realm-type-checks.js";
 import {
   DiskFault,
   type Disk,
@@ -13,19 +13,19 @@ import {
   type DiskSpace,
   type PinnedFile,
 } from "../../world/disk.js";
-import { diskFault } from "./fault.js";
+import { diskFault } from "./file-error-mapping.js";
 import { HostFile } from "./file.js";
-import { isLockedByOther } from "./foreign-lock.js";
-import { lockFile } from "./lock.js";
-import { FileDescriptors } from "./file-descriptors.js";
-import { mayLink } from "./may-link.js";
-import { pinFile } from "./pinned-file.js";
-import { space } from "./space.js";
+import { isLockedByOther } from "./detect-external-file-lock.js";
+import { lockFile } from "./exclusive-file-lock.js";
+import { FileDescriptors } from "./file-descriptor-budget.js";
+import { mayLink } from "./hard-link-precheck.js";
+import { pinFile } from "./file-write-lease.js";
+import { space } from "./free-space.js";
 import { IoScheduler, type DiskWork, type SyncClass } from "./io-scheduler.js";
-import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
-import { fileQuirks, makeDirectories, retryWhileOpen, syncHandle } from "./file-quirks.js";
-import type { HostLifetime } from "../process/host-lifetime.js";
-import { loopTime } from "../process/loop-time.js";
+import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./portable-path-mapping.js";
+import { fileQuirks, makeDirectories, retryWhileOpen, syncHandle } from "./os-filesystem-quirks.js";
+import type { HostLifetime } from "../process/async-halt-guard.js";
+import { loopTime } from "../process/event-loop-stall-time.js";
 
 const STATS_AT_ONCE = 16;
 /** Cheaper than `fs.promises.stat`. */

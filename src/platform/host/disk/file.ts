@@ -4,12 +4,12 @@
  */
 import * as fs from "node:fs";
 import { DiskFault, type DiskFile, type FileRegion } from "../../world/disk.js";
-import { diskFault } from "./fault.js";
-import { resetReaders } from "../network/kernel-send.js";
+import { diskFault } from "./file-error-mapping.js";
+import { resetReaders } from "../network/zero-copy-sendfile.js";
 import type { IoScheduler } from "./io-scheduler.js";
-import { never } from "../../world/lifetime.js";
-import type { HostLifetime } from "../process/host-lifetime.js";
-import { loopTime } from "../process/loop-time.js";
+import { never } from "../../world/halt-guard.js";
+import type { HostLifetime } from "../process/async-halt-guard.js";
+import { loopTime } from "../process/event-loop-stall-time.js";
 
 const WRITE_MAX_PARTS = 1000; // IOV_MAX is 1024
 

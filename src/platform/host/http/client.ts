@@ -1,7 +1,7 @@
 /** A client for a user-specified HTTP or HTTPS server. It follows no redirects and uses no proxy. */
 import * as http from "node:http";
 import * as https from "node:https";
-import { unacknowledgedBytes } from "../network/unacknowledged.js";
+import { unacknowledgedBytes } from "../network/unacknowledged-tcp-bytes.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
 /**

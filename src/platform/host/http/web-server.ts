@@ -4,15 +4,15 @@
  */
 import * as http from "node:http";
 import * as net from "node:net";
-import { errorCode } from "../../base/cross-realm.js";
-import type { TlsIdentity, TlsServerOptions } from "../../world/tls.js";
-import type { HttpServer } from "./http.js";
-import { connectionFdLimit, openFilesLimit } from "../disk/file-descriptors.js";
-import { addClient } from "../network/client-sockets.js";
-import { listenAt, plainHost, startListening } from "../network/listening.js";
-import { descriptorOf } from "../network/socket-calls.js";
-import { unacknowledgedBytes } from "../network/unacknowledged.js";
-import { deadline } from "../process/process.js";
+import { errorCode } from "../../base/cross-realm-type-checks.js";
+import type { TlsIdentity, TlsServerOptions } from "../../world/tls-option-types.js";
+import type { HttpServer } from "./metrics-health-server.js";
+import { connectionFdLimit, openFilesLimit } from "../disk/file-descriptor-budget.js";
+import { addClient } from "../network/client-socket-eviction.js";
+import { listenAt, plainHost, startListening } from "../network/listener-bind-addresses.js";
+import { descriptorOf } from "../network/socket-syscalls.js";
+import { unacknowledgedBytes } from "../network/unacknowledged-tcp-bytes.js";
+import { deadline } from "../process/args-env-stdio.js";
 import { TlsHandshakes } from "../tls/handshake.js";
 import { PendingPeers } from "../tls/handshake-queue.js";
 

@@ -4,12 +4,12 @@
  */
 import { isatty } from "node:tty";
 import type pino from "pino";
-import { isError } from "../../base/cross-realm.js";
+import { isError } from "../../base/cross-realm-type-checks.js";
 import type { LogFields, Logger } from "../../world/logger.js";
-import type { HostLifetime } from "../process/host-lifetime.js";
-import { logFormat } from "./log-format.js";
-import { LogPipe } from "./log-pipe.js";
-import { NodeEvents } from "../process/node-events.js";
+import type { HostLifetime } from "../process/async-halt-guard.js";
+import { logFormat } from "./log-format-setting.js";
+import { LogPipe } from "./non-blocking-log-writer.js";
+import { NodeEvents } from "../process/node-log-summarizer.js";
 import { setTimeout } from "../real-timers.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";

@@ -1,8 +1,8 @@
 /** Metrics of this process and its threads, with prom-client's names, so that dashboards for Node work. */
 import { readdir, readFile } from "node:fs/promises";
 import { monitorEventLoopDelay, performance } from "node:perf_hooks";
-import { samples, type Meter } from "../../world/meter.js";
-import { openFilesLimit } from "../disk/file-descriptors.js";
+import { samples, type Meter } from "../../world/metrics-interface.js";
+import { openFilesLimit } from "../disk/file-descriptor-budget.js";
 import { realNowMs, setImmediate } from "../real-timers.js";
 
 /** Metrics of the whole process, reported by one of its threads. */

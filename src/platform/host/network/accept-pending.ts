@@ -3,7 +3,7 @@
  * wait 2,000 turns. Whenever Node has accepted a connection, this accepts the other pending connections.
  */
 import * as net from "node:net";
-import { descriptorOf, socketCalls } from "./socket-calls.js";
+import { descriptorOf, socketCalls } from "./socket-syscalls.js";
 
 /** Setting up this many connections takes about 10 ms. */
 export const ACCEPTS_PER_TURN = 64;

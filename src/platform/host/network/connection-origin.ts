@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { BlockList, isIPv6 } from "node:net";
 import { networkInterfaces, release } from "node:os";
 import type { Origin, Remote } from "../../world/network.js";
-import { environment, readTextFile } from "../process/process.js";
+import { environment, readTextFile } from "../process/args-env-stdio.js";
 
 export interface Surroundings {
   /** Each interface's subnet, such as `172.17.0.2/16`. */

@@ -1,5 +1,5 @@
 import * as net from "node:net";
-import { addressesOf, startListening } from "./listening.js";
+import { addressesOf, startListening } from "./listener-bind-addresses.js";
 
 /**
  * The range is below the ephemeral ports. Otherwise an outgoing connection could take the port of a node that restarts.

@@ -2,17 +2,17 @@
  * Resolves names with the system resolver, which alone honors the hosts file and search domains. While a name server is
  * unresponsive, each lookup blocks one of the process's few lookup threads. Concurrent calls for a name therefore share
  * one lookup, and previously slow names have a concurrency limit. Every connection resolves the name again, but the
- * last result is kept as a fallback (dial-known-address.ts).
+ * last result is kept as a fallback (connect-cached-address.ts).
  */
 import * as dns from "node:dns";
 import type { LookupAddress } from "node:dns";
 import type * as net from "node:net";
 import { BroadcastChannel } from "node:worker_threads";
-import { errorCode } from "../../base/cross-realm.js";
+import { errorCode } from "../../base/cross-realm-type-checks.js";
 import { Semaphore } from "../../base/semaphore.js";
 import { DnsCache } from "../../world/dns-cache.js";
 import { NetworkFault, NoSuchName } from "../../world/network.js";
-import { queryNameFor, readNameSettings } from "./dns-query-name.js";
+import { queryNameFor, readNameSettings } from "./dns-search-domain-bypass.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
 
 export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;

@@ -1,23 +1,23 @@
 /** TCP on Node: listeners, outgoing connections, and reads into a shared buffer. */
 import * as net from "node:net";
-import { errorCode } from "../../base/cross-realm.js";
+import { errorCode } from "../../base/cross-realm-type-checks.js";
 import { type Connection, type Listener, type ListenOptions, type Network, NetworkFault } from "../../world/network.js";
-import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
+import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls-option-types.js";
 import { acceptPending } from "./accept-pending.js";
-import { addClient, removeClient } from "./client-sockets.js";
+import { addClient, removeClient } from "./client-socket-eviction.js";
 import { HostConnection } from "./connection.js";
-import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptors.js";
-import { connectKnownFirst } from "./dial-known-address.js";
-import type { HostLifetime } from "../process/host-lifetime.js";
-import { listenAt, plainHost, startListening } from "./listening.js";
+import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptor-budget.js";
+import { connectKnownFirst } from "./connect-cached-address.js";
+import type { HostLifetime } from "../process/async-halt-guard.js";
+import { listenAt, plainHost, startListening } from "./listener-bind-addresses.js";
 import { nameResolver, type NameResolver } from "./name-resolver.js";
-import { networkFault } from "./network-fault.js";
+import { networkFault } from "./socket-error-mapping.js";
 import { DnsPrefetch } from "./dns-prefetch.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
-import { limitBuffers, unlimitBuffers } from "./socket-buffers.js";
-import { descriptorOf, socketCalls } from "./socket-calls.js";
-import { shareTlsReads } from "./tls-reads.js";
-import { NotTls } from "../tls/fault.js";
+import { limitBuffers, unlimitBuffers } from "./socket-buffer-limits.js";
+import { descriptorOf, socketCalls } from "./socket-syscalls.js";
+import { shareTlsReads } from "./tls-shared-read-buffer.js";
+import { NotTls } from "../tls/handshake-error-messages.js";
 import { dialTls, TlsHandshakes } from "../tls/handshake.js";
 
 export interface NetworkOptions {

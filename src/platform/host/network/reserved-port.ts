@@ -3,9 +3,9 @@
  * that has a connection.
  */
 import * as net from "node:net";
-import type { HostLifetime } from "../process/host-lifetime.js";
-import { addressesOf, startListening } from "./listening.js";
-import { networkFault } from "./network-fault.js";
+import type { HostLifetime } from "../process/async-halt-guard.js";
+import { addressesOf, startListening } from "./listener-bind-addresses.js";
+import { networkFault } from "./socket-error-mapping.js";
 
 const LOOPBACK_OF: { readonly [wildcard: string]: string } = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 

@@ -1,10 +1,10 @@
 /**
  * Child processes that run Kontiki's own scripts, such as the nodes of `kontiki dev`. They detect their parent's exit
- * when the IPC channel closes (process/parent.ts).
+ * when the IPC channel closes (process/parent-exit-and-ipc.ts).
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { POOL_THREADS } from "../threads/pool-threads.js";
-import { stopMessage } from "./stop-message.js";
+import { POOL_THREADS } from "../threads/libuv-pool-size.js";
+import { stopMessage } from "./ipc-stop-message.js";
 
 export interface Child {
   readonly pid: number;

@@ -5,7 +5,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { resolve, sep } from "node:path";
-import { hasReadStream } from "../disk/input-file.js";
+import { hasReadStream } from "../disk/read-user-file.js";
 import { setImmediate } from "../real-timers.js";
 import { runtimeFlags, runtimeViewBytes } from "./memory-limits.js";
 

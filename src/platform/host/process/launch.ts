@@ -1,6 +1,6 @@
 /** Imported first in each process, and in the controller's thread. */
 import * as loader from "node:module";
-import { POOL_THREADS } from "../threads/pool-threads.js";
+import { POOL_THREADS } from "../threads/libuv-pool-size.js";
 import { handleStopSignals } from "./signals.js";
 
 handleStopSignals();

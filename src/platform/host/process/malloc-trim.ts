@@ -3,9 +3,9 @@
  * bursts by the garbage collector. By itself, glibc only shrinks a heap from its end, so one long-lived allocation
  * keeps all free pages below it resident, and they count against the container's memory limit.
  */
-import { lazy } from "../../base/lazy.js";
+import { lazy } from "../../base/lazy-package-loader.js";
 import { setInterval } from "../real-timers.js";
-import { withSystemLibrary } from "../system-library.js";
+import { withSystemLibrary } from "../libc-loader.js";
 
 /** A trim blocks the thread for a few milliseconds, and the returned pages cost a page fault each when reused. */
 const INTERVAL_MS = 30_000;

@@ -2,7 +2,7 @@
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
-import type { MemoryLimits } from "../../world/memory-shares.js";
+import type { MemoryLimits } from "../../world/memory-budget-split.js";
 import { cgroupsOf, type ReadFile, readOrEmpty } from "./cgroups.js";
 
 const MIB = 2 ** 20;

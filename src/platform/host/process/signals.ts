@@ -5,7 +5,7 @@
  */
 import * as fs from "node:fs";
 import { isMainThread } from "node:worker_threads";
-import { stopAsked } from "./stop-message.js";
+import { stopAsked } from "./ipc-stop-message.js";
 
 export type StopSignal = "SIGINT" | "SIGTERM" | "SIGHUP";
 

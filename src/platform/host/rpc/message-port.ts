@@ -5,8 +5,8 @@
 import type { MessagePort } from "node:worker_threads";
 import { unreachable } from "../../base/assert.js";
 import type { RpcAddress, RpcEnd } from "../../world/rpc.js";
-import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../world/rpc-carrier.js";
-import { failedStream } from "./stream-pair.js";
+import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../world/rpc-transport-adapter.js";
+import { failedStream } from "./in-memory-stream-pair.js";
 
 /** Stream ids are positive for streams that the role opened, and negative for streams that it accepted. */
 type ToHub =

@@ -1,6 +1,6 @@
 /** For a World without rpc: commands need no gRPC. */
-import { failedStream } from "./stream-pair.js";
-import type { Carrier } from "../../world/rpc-carrier.js";
+import { failedStream } from "./in-memory-stream-pair.js";
+import type { Carrier } from "../../world/rpc-transport-adapter.js";
 
 export const NO_RPC: Carrier = {
   serve: () => ({ stop: () => undefined }),

@@ -3,7 +3,7 @@
  * exit. Streams between nodes use the thread's separate RPC port.
  */
 import { MessageChannel, type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { isError } from "../../base/cross-realm.js";
+import { isError } from "../../base/cross-realm-type-checks.js";
 import { startWorker } from "./start-worker.js";
 
 export interface RoleThread {

@@ -1,7 +1,7 @@
 /** OpenSSL's contexts, and the names of their cipher suites. */
 import { constants } from "node:crypto";
 import * as tls from "node:tls";
-import type { TlsIdentity, TlsMaterial } from "../../world/tls.js";
+import type { TlsIdentity, TlsMaterial } from "../../world/tls-option-types.js";
 
 const contexts = new WeakMap<TlsMaterial, Map<string, tls.SecureContext>>();
 

@@ -6,14 +6,14 @@
  */
 import * as net from "node:net";
 import * as tls from "node:tls";
-import { errorCode } from "../../base/cross-realm.js";
+import { errorCode } from "../../base/cross-realm-type-checks.js";
 import { NetworkFault } from "../../world/network.js";
-import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
+import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls-option-types.js";
 import { clearTimeout, setImmediate, setTimeout } from "../real-timers.js";
-import { LastAlert } from "./alert.js";
+import { LastAlert } from "./certificate-rejection-alert.js";
 import { contextOf } from "./context.js";
-import { NotTls, tlsFault } from "./fault.js";
-import { altNamesOf, subjectOf } from "./subject.js";
+import { NotTls, tlsFault } from "./handshake-error-messages.js";
+import { altNamesOf, subjectOf } from "./certificate-subject-names.js";
 import { PendingPeers, HandshakeQueue } from "./handshake-queue.js";
 
 export interface Secured {

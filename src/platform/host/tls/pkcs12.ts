@@ -1,8 +1,8 @@
 /** Reads PKCS#12 files, including those that Node cannot read: Java trust stores without a key. */
 import { createHash } from "node:crypto";
 import type forge from "node-forge";
-import { errorMessage } from "../../base/cross-realm.js";
-import type { Job, World } from "../../world/world.js";
+import { errorMessage } from "../../base/cross-realm-type-checks.js";
+import type { Job, World } from "../../world/side-effects-interface.js";
 
 export interface Pkcs12 {
   /** PEM. */

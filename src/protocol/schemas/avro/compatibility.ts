@@ -1,6 +1,6 @@
 /** Avro's schema resolution rules. The results, kinds and paths match Java's `SchemaCompatibility`. */
 
-import { type Incompatibility, SCHEMA_LIMITS } from "../format.js";
+import { type Incompatibility, SCHEMA_LIMITS } from "../schema-format-interface.js";
 import {
   type AvroType,
   describeType,

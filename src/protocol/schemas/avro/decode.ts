@@ -5,12 +5,12 @@
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
 import { hasReplacedBytes, NOT_UTF8 } from "../lossless-conversions.js";
-import { type DecodeOptions, SCHEMA_LIMITS } from "../format.js";
-import { printLogicalBytes } from "./logical-bytes.js";
+import { type DecodeOptions, SCHEMA_LIMITS } from "../schema-format-interface.js";
+import { printLogicalBytes } from "./binary-logical-types.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
-import { printTemporal, temporalFlaw } from "./logical-values.js";
+import { printTemporal, temporalFlaw } from "./date-time-uuid-conversion.js";
 import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
-import { atPath, valueError, type ValuePath } from "./value-path.js";
+import { atPath, valueError, type ValuePath } from "./error-field-path.js";
 
 /** Limits the number of decoded values. Nulls and empty records take no bytes, so a tiny payload can encode many. */
 const VALUES = { free: 100_000, perByte: 4, max: 8_000_000 } as const;

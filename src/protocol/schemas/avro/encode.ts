@@ -6,13 +6,13 @@
 import { concatBytes } from "../../../platform/base/bytes.js";
 import { Writer } from "../../wire/writer.js";
 import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE } from "../lossless-conversions.js";
-import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../format.js";
+import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../schema-format-interface.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../lossless-json.js";
-import { parseLogicalBytes, printLogicalBytes } from "./logical-bytes.js";
+import { parseLogicalBytes, printLogicalBytes } from "./binary-logical-types.js";
 import { isTemporal, type LogicalType, logicalTypeOf } from "./logical-types.js";
-import { parseUuid, temporalFlaw } from "./logical-values.js";
+import { parseUuid, temporalFlaw } from "./date-time-uuid-conversion.js";
 import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
-import { atPath, valueError, type ValuePath } from "./value-path.js";
+import { atPath, valueError, type ValuePath } from "./error-field-path.js";
 import {
   equivalentBranch,
   expectation,
@@ -25,7 +25,7 @@ import {
   rawBytesOf,
   roundingIn,
   unwrap,
-} from "./json-values.js";
+} from "./json-type-matching.js";
 
 /** Limits the data that defaults add to one record. Nested defaults can double in size with every level. */
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;

@@ -1,6 +1,6 @@
 /** Avro's logical types. Unknown or invalid logical types are ignored, as the specification requires. */
 
-import { integerOf } from "./numbers.js";
+import { integerOf } from "./json-number-conversion.js";
 import type { AvroType, FixedType, PrimitiveType } from "./types.js";
 
 export interface Decimal {

@@ -3,10 +3,10 @@
  * versions allowed.
  */
 
-import { SchemaError, type SchemaSource } from "../format.js";
+import { SchemaError, type SchemaSource } from "../schema-format-interface.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../lossless-json.js";
-import { DefaultChecker } from "./defaults.js";
-import { integerOf, javaDouble, withJavaNumbers } from "./numbers.js";
+import { DefaultChecker } from "./validate-field-defaults.js";
+import { integerOf, javaDouble, withJavaNumbers } from "./json-number-conversion.js";
 import { printAvro, structureOf } from "./print.js";
 import {
   type AvroSchema,

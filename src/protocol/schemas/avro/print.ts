@@ -1,9 +1,9 @@
 /** Prints a schema exactly as Apache Avro for Java does, because a schema id is tied to that text. */
 
-import { SCHEMA_LIMITS, SchemaError, type SchemaForm } from "../format.js";
+import { SCHEMA_LIMITS, SchemaError, type SchemaForm } from "../schema-format-interface.js";
 import { type Json, JsonNumber, type JsonObject, printJson, sortJsonKeys } from "../lossless-json.js";
 import { logicalTypeOf } from "./logical-types.js";
-import { javaDouble } from "./numbers.js";
+import { javaDouble } from "./json-number-conversion.js";
 import {
   type AvroSchema,
   type AvroType,

@@ -1,6 +1,6 @@
 /** Compatibility rules for the keywords that constrain a value's size, range or pattern. */
 import { describeJson, JsonNumber, type Json } from "../lossless-json.js";
-import { compareNumbers, isMultiple } from "./decimal.js";
+import { compareNumbers, isMultiple } from "./exact-number-comparison.js";
 import { differs, type Finding, type Judge } from "./compatibility-finding.js";
 import type { Typed } from "./normalized-shape.js";
 

@@ -1,13 +1,14 @@
 /**
  * JSON Schema, drafts 4 to 2020-12.
  *
- *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts ─▶ comparison.ts (using compatibility-rules.ts)
+ *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts ─▶ recursive-compatibility-check.ts (using
+ *   compatibility-rules.ts)
  *
  * Records are JSON already, and are not validated against their schema.
  */
-import { SCHEMA_LIMITS, SchemaError, type RecordCodec, type SchemaFormat } from "../format.js";
+import { SCHEMA_LIMITS, SchemaError, type RecordCodec, type SchemaFormat } from "../schema-format-interface.js";
 import { describeJson, isJsonObject, parseJson, printJson, sortJsonKeys, type Json } from "../lossless-json.js";
-import { compareShapes } from "./comparison.js";
+import { compareShapes } from "./recursive-compatibility-check.js";
 import { checkMetaSchema } from "./meta-schema.js";
 import { References } from "./references.js";
 import { Shapes } from "./normalized-shape.js";

@@ -1,10 +1,10 @@
 /** Validates a schema against its draft's meta-schema. ajv compiles only meta-schemas, never the user's schema. */
 import type { Ajv, AnySchemaObject, Options, ValidateFunction } from "ajv";
 import { assert } from "../../../platform/base/assert.js";
-import { lazy } from "../../../platform/base/lazy.js";
-import { SchemaError } from "../format.js";
+import { lazy } from "../../../platform/base/lazy-package-loader.js";
+import { SchemaError } from "../schema-format-interface.js";
 import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
-import { draftOf, type Draft } from "./draft.js";
+import { draftOf, type Draft } from "./draft-versions.js";
 import { subschemas } from "./references.js";
 
 type AjvModule = { readonly default: new (options: Options) => Ajv };

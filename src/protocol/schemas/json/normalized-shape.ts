@@ -4,10 +4,10 @@
  * because schemas may be recursive.
  */
 import { createHash } from "node:crypto";
-import { lazy } from "../../../platform/base/lazy.js";
+import { lazy } from "../../../platform/base/lazy-package-loader.js";
 import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
-import { canonicalNumber } from "./decimal.js";
-import type { Draft } from "./draft.js";
+import { canonicalNumber } from "./exact-number-comparison.js";
+import type { Draft } from "./draft-versions.js";
 import type { References } from "./references.js";
 
 const TYPES = ["null", "boolean", "string", "number", "integer", "object", "array"] as const;

@@ -1,7 +1,7 @@
 /** Resolves `$ref` within a schema and its imports. URIs serve only as identifiers and are never fetched. */
-import { SchemaError } from "../format.js";
+import { SchemaError } from "../schema-format-interface.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../lossless-json.js";
-import { draftAt, draftOf, type Draft } from "./draft.js";
+import { draftAt, draftOf, type Draft } from "./draft-versions.js";
 
 interface Scope {
   /** The base URI for a relative `$ref`. */

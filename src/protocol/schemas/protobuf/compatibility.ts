@@ -4,7 +4,7 @@
  */
 
 import { groupBy } from "../../../platform/base/group-by.js";
-import { SCHEMA_LIMITS, type Incompatibility } from "../format.js";
+import { SCHEMA_LIMITS, type Incompatibility } from "../schema-format-interface.js";
 import { allMessages, mapOf, writtenLabel } from "./model.js";
 import type { Container, Field, FieldType, Message, ProtoFile } from "./model.js";
 

@@ -1,14 +1,14 @@
 /** Builds a message from proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
 import { hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf } from "../lossless-conversions.js";
-import { type EncodeOptions, SchemaError } from "../format.js";
+import { type EncodeOptions, SchemaError } from "../schema-format-interface.js";
 import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
-import { messageOfUrl } from "./load.js";
+import { messageOfUrl } from "./load-with-imports.js";
 import { mapOf, type Field, type FieldType, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./message-values.js";
+import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
-import { decimalFields, flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
+import { decimalFields, flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-type-validation.js";
 import { checkDepth } from "./wire.js";
 
 const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;

@@ -1,11 +1,11 @@
 /** Links a file after its imports: assigns full names, resolves types, and interprets defaults and options. */
 
-import { SchemaError } from "../format.js";
+import { SchemaError } from "../schema-format-interface.js";
 import { checkFile, type Reject } from "./semantic-checks.js";
-import { applyFeatures } from "./features.js";
+import { applyFeatures } from "./edition-features.js";
 import { allMessages, qualify } from "./model.js";
 import type { Container, Declaration, Field, Message, Option, Options, ProtoFile } from "./model.js";
-import { canonicalDefault, interpretOptions } from "./options.js";
+import { canonicalDefault, interpretOptions } from "./canonicalize-options.js";
 import type { Definition, Symbols, Visibility } from "./symbols.js";
 import { isIdentifier } from "./tokens.js";
 

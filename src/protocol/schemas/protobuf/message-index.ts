@@ -7,8 +7,8 @@
  * Refunded for its JavaScript client. Its Java client counts the messages that the schema's text declares.
  */
 
-import { type MapEntries, SCHEMA_LIMITS, SchemaError } from "../format.js";
-import type { ProtobufSchema } from "./load.js";
+import { type MapEntries, SCHEMA_LIMITS, SchemaError } from "../schema-format-interface.js";
+import type { ProtobufSchema } from "./load-with-imports.js";
 import { allMessages, type Container, type Message, type ProtoFile } from "./model.js";
 import { unzigzag, type WireReader, WireWriter, zigzag } from "./wire.js";
 

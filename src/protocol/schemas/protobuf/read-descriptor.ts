@@ -1,7 +1,7 @@
 /** Reads a FileDescriptorProto. The numbers are those of google/protobuf/descriptor.proto. */
 
-import { SchemaError } from "../format.js";
-import { word } from "./literals.js";
+import { SchemaError } from "../schema-format-interface.js";
+import { word } from "./option-literals.js";
 import {
   defaultJsonName,
   EDITIONS,

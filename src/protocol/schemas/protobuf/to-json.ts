@@ -1,14 +1,14 @@
 /** Converts a message to proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
 import { hasReplacedBytes, NOT_UTF8 } from "../lossless-conversions.js";
-import { type DecodeOptions, SchemaError } from "../format.js";
+import { type DecodeOptions, SchemaError } from "../schema-format-interface.js";
 import { isJsonObject, JsonNumber, type Json } from "../lossless-json.js";
-import { messageOfUrl } from "./load.js";
+import { messageOfUrl } from "./load-with-imports.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./message-values.js";
+import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
-import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
+import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-type-validation.js";
 import { bufferOf, utf8 } from "./wire.js";
 
 /** Limits the total length of the names in one record's JSON, because two bytes can expand to a long name. */

@@ -5,7 +5,7 @@
  * @see https://protobuf.dev/reference/protobuf/proto3-spec/#lexical_elements
  */
 
-import { SchemaError } from "../format.js";
+import { SchemaError } from "../schema-format-interface.js";
 
 const BLANK = /\s+|\/\/[^\n]*/y;
 const WORD = /[A-Za-z_]\w*|\.?\d(?:[\d.]*[eE][+-])?[\w.]*/y;

@@ -4,7 +4,7 @@
  * @see https://protobuf.dev/programming-guides/encoding/
  */
 
-import { SCHEMA_LIMITS, SchemaError } from "../format.js";
+import { SCHEMA_LIMITS, SchemaError } from "../schema-format-interface.js";
 import { MAX_FIELD_NUMBER } from "./model.js";
 
 export const WIRE = { varint: 0, fixed64: 1, delimited: 2, groupStart: 3, groupEnd: 4, fixed32: 5 } as const;

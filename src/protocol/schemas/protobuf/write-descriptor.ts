@@ -1,6 +1,6 @@
 /** Writes a FileDescriptorProto as `protoc` does. The numbers are those of google/protobuf/descriptor.proto. */
 
-import { escapeBytes } from "./literals.js";
+import { escapeBytes } from "./option-literals.js";
 import {
   EDITIONS,
   FIELD_TYPES,

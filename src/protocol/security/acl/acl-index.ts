@@ -7,9 +7,9 @@
  * A check of `orders.eu` looks up that name, `*`, and its prefixes of each length in use: `orders.` and `o`.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { plainAddress } from "../quotas/address.js";
+import { plainAddress } from "../quotas/normalize-ip-address.js";
 import { type AclEntry, type AclFilter, ANY, ANY_USER, matches, type Resource } from "./acl.js";
-import type { Operation, ResourceType, AclOperation, AclResourceType } from "./operation.js";
+import type { Operation, ResourceType, AclOperation, AclResourceType } from "./operation-and-resource-codes.js";
 
 /** The identity of the client being authorized. */
 export interface AclRequest {

@@ -5,7 +5,12 @@
  *
  *   topic/prefixed/orders.  →  allow read * User:alice
  */
-import { OPERATION_CODES, RESOURCE_CODES, type AclOperation, type AclResourceType } from "./operation.js";
+import {
+  OPERATION_CODES,
+  RESOURCE_CODES,
+  type AclOperation,
+  type AclResourceType,
+} from "./operation-and-resource-codes.js";
 
 export interface Resource {
   readonly type: AclResourceType;

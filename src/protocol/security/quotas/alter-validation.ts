@@ -1,5 +1,5 @@
 /** Validates AlterClientQuotas, with the error messages of Apache Kafka 4.3. */
-import { plainAddress } from "./address.js";
+import { plainAddress } from "./normalize-ip-address.js";
 
 /** A quota entity as it appears in the Kafka protocol. A null name denotes the default entity of that type. */
 export type NamedEntity = readonly { readonly entityType: string; readonly entityName: string | null }[];

@@ -1,5 +1,5 @@
 /** Parses the HTTP Authorization header: Basic (RFC 7617), with the limits of SASL/PLAIN, and Bearer (RFC 6750). */
-import { textOf } from "./exchange.js";
+import { textOf } from "./server-mechanism-interface.js";
 import { PlainExchange } from "./plain.js";
 
 export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };

@@ -1,5 +1,5 @@
 /** Validates the claims of a token (JWT, RFC 7519, 4.1) as Kafka's validator does. */
-import { NAME_MAX_LENGTH, type Verdict } from "./exchange.js";
+import { NAME_MAX_LENGTH, type Verdict } from "./server-mechanism-interface.js";
 import { member } from "./jwks.js";
 import type { ClaimRules } from "./server-options.js";
 

@@ -2,7 +2,7 @@
 import { verify, type KeyObject } from "node:crypto";
 import { member, parseObject, type TokenKey } from "./jwks.js";
 import { validateClaims } from "./jwt-claims.js";
-import type { Verdict } from "./exchange.js";
+import type { Verdict } from "./server-mechanism-interface.js";
 import type { ClaimRules } from "./server-options.js";
 
 interface Algorithm {

@@ -5,7 +5,7 @@
  *   n,a=ID,^Aauth=Bearer TOKEN^Aname=value^A^A
  */
 import { unescapeName } from "../scram.js";
-import { NOTHING, reject, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
+import { NOTHING, reject, textOf, type Exchange, type Step, type Verdict } from "./server-mechanism-interface.js";
 
 const SEPARATOR = "\x01";
 /** Longer than tokens of real identity providers. */

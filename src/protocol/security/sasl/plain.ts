@@ -1,5 +1,13 @@
 /** PLAIN (RFC 4616): one message, `authorization id NUL name NUL password`. */
-import { NAME_MAX_LENGTH, NOTHING, reject, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
+import {
+  NAME_MAX_LENGTH,
+  NOTHING,
+  reject,
+  textOf,
+  type Exchange,
+  type Step,
+  type Verdict,
+} from "./server-mechanism-interface.js";
 
 /** Bounds the cost of hashing. */
 const PASSWORD_MAX_LENGTH = 4_096;

@@ -6,7 +6,14 @@
  *   client-final  c=biws,r=NONCE+OURS,p=proof       server-final  v=signature
  */
 import { isProof, serverSignature, unescapeName, type ScramCredential, type ScramMechanism } from "../scram.js";
-import { NAME_MAX_LENGTH, reject, textOf, type Exchange, type Rejected, type Step } from "./exchange.js";
+import {
+  NAME_MAX_LENGTH,
+  reject,
+  textOf,
+  type Exchange,
+  type Rejected,
+  type Step,
+} from "./server-mechanism-interface.js";
 import { OTHER_ID } from "./plain.js";
 
 export interface KnownCredential extends ScramCredential {

@@ -1,5 +1,5 @@
 /** A listener's SASL settings. Holds secrets: never logged, never in an error. */
-import type { TlsClientOptions } from "../../../platform/world/tls.js";
+import type { TlsClientOptions } from "../../../platform/world/tls-option-types.js";
 import type { Mechanism } from "./mechanisms.js";
 
 export interface SaslServerOptions {

@@ -2,7 +2,7 @@
  * DescribeEvents, a Kontiki API: the event history of nodes and partitions, with causes. It is not listed in
  * ApiVersions.
  */
-import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../schema.js";
+import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../message-declaration-dsl.js";
 
 const DESCRIBE_EVENTS = { key: 31_030, versions: [0, 0], flexibleSince: null } as const;
 
@@ -21,5 +21,6 @@ export type DescribeEventsRequest = Infer<typeof DescribeEventsRequest>;
 export const DescribeEventsResponse = response(DESCRIBE_EVENTS, {
   errorCode: int16(),
   errorMessage: defaults(null, nullable(string())),
-  json: bytes(), // see platform/base/events.ts; JSON because each event kind has its own fields, and new kinds appear
+  // See platform/base/cluster-event-types.ts; JSON because each event kind has its own fields, and new kinds appear.
+  json: bytes(),
 });

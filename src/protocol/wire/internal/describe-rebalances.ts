@@ -2,9 +2,10 @@
  * DescribeRebalances, a Kontiki API for `kontiki explain`: a group's rebalance history and member activity. It is not
  * listed in ApiVersions, and a broker that does not support it closes the connection.
  *
- * protocol/reports/rebalances.ts documents the fields. Times and durations are in milliseconds, and -1 means null.
+ * protocol/reports/rebalance-history-types.ts documents the fields. Times and durations are in milliseconds, and -1
+ * means null.
  */
-import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../schema.js";
+import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
 
 const DESCRIBE_REBALANCES = { key: 31_031, versions: [0, 0], flexibleSince: null } as const;
 

@@ -1,7 +1,8 @@
 /**
  * Produce, Kafka protocol key 0. Appends record batches to partitions.
  *
- *   v3  record batches of magic 2, transactional ids (the oldest supported version; 0 is advertised, see apis.ts)
+ *   v3  record batches of magic 2, transactional ids (the oldest supported version; 0 is advertised, see
+ *   supported-apis.ts)
  *   v4  KAFKA_STORAGE_ERROR
  *   v5  the log start offset in the response
  *   v6  throttling after the response
@@ -13,7 +14,7 @@
  *   v12 adds partitions to transactions implicitly (KIP-890)
  *   v13 topics by id (KIP-516)
  */
-import { array, between, defaults, ignorable, int16, int32, int64, nullable, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../schema.js";
+import { array, between, defaults, ignorable, int16, int32, int64, nullable, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
 import { currentLeader, nodeEndpoints } from "./01-fetch.js";
 
 export const ProduceRequest = request({ key: 0, versions: [3, 13], flexibleSince: 9 }, {

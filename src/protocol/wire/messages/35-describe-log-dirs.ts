@@ -10,7 +10,7 @@
  * Kontiki adds tagged fields, which other clients skip. For a replica: its compaction state, corrupt records and a
  * failed move. For a directory: its reserved space, its failure, and records deleted early to free disk space.
  */
-import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
 
 export const DescribeLogDirsRequest = request({ key: 35, versions: [1, 5], flexibleSince: 2 }, {
   topics: nullable(array(struct({ // null: all

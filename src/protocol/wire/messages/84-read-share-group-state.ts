@@ -2,8 +2,8 @@
  * ReadShareGroupState, Kafka protocol key 84. A partition's leader reads the state of its share partitions, and fences
  * earlier leaders (KIP-932).
  */
-import { givenUpField } from "../internal/given-up-share-records.js";
-import { array, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
+import { givenUpField } from "../internal/undeliverable-share-record-counts.js";
+import { array, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
 
 export const stateBatch = struct({
   firstOffset: int64(),

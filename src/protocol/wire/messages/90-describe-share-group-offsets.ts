@@ -3,8 +3,8 @@
  *
  *   v1  the lag (KIP-1226)
  */
-import { givenUpField } from "../internal/given-up-share-records.js";
-import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, uuid, type Infer } from "../schema.js";
+import { givenUpField } from "../internal/undeliverable-share-record-counts.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
 
 export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0, 1], flexibleSince: 0 }, {
   groups: array(struct({

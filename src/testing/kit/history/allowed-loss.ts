@@ -1,12 +1,12 @@
 /**
  * Determines which records, offsets and producer state may legitimately be missing, given the settings and `advance`.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { Allowances } from "../../simulator/oracle/rule.js";
-import type { Evidence } from "../recording-types.js";
-import { callsOf } from "./calls.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { Allowances } from "../../simulator/oracle/rule-interface.js";
+import type { Evidence } from "../recorded-traffic-types.js";
+import { callsOf } from "./decode-recorded-requests.js";
 import type { Sent } from "./sent-batches.js";
-import type { Topics } from "./topics.js";
+import type { Topics } from "./resolve-topic-partitions.js";
 
 const UNCLEAN = 1;
 

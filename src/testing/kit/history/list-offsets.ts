@@ -1,9 +1,9 @@
 /** Adds ListOffsets results to the history: log start offsets, end offsets and timestamp lookups. */
-import { brokersResponse, callsOf } from "./calls.js";
-import type { EpochOf } from "./epochs.js";
-import type { Source } from "./source.js";
-import { shownUnless } from "./timeline.js";
-import { itemKey } from "./topics.js";
+import { brokersResponse, callsOf } from "./decode-recorded-requests.js";
+import type { EpochOf } from "./infer-leader-epochs.js";
+import type { Source } from "./builder-context.js";
+import { shownUnless } from "./chronological-replay.js";
+import { itemKey } from "./resolve-topic-partitions.js";
 
 const LATEST = -1n;
 const EARLIEST = -2n;

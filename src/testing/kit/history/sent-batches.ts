@@ -3,12 +3,12 @@
  * counts separately, because a retry is indistinguishable from deliberately sending the same records twice.
  */
 import { getOrInsert } from "../../simulator/map-helpers.js";
-import type { Partition } from "../../simulator/oracle/operation.js";
-import { type Batch, readBatches } from "./batches.js";
-import { type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
-import { copiedBatches } from "./copied-batches.js";
-import type { Source } from "./source.js";
-import { itemKey } from "./topics.js";
+import type { Partition } from "../../simulator/oracle/client-operation-types.js";
+import { type Batch, readBatches } from "./comparable-batch-content.js";
+import { type Call, type CallOf, callsOf, type Result, resultOf } from "./decode-recorded-requests.js";
+import { copiedBatches } from "./mirrored-and-restored-batches.js";
+import type { Source } from "./builder-context.js";
+import { itemKey } from "./resolve-topic-partitions.js";
 
 export interface Sent {
   readonly partition: Partition;
@@ -18,7 +18,7 @@ export interface Sent {
   /** Whether the batch predates the history or was appended without Produce. Its header then holds its offset. */
   readonly isEarlier: boolean;
   readonly attempts: [Attempt, ...Attempt[]];
-  /** The base offsets at which the batch was observed, filled in by batch-matching.ts. */
+  /** The base offsets at which the batch was observed, filled in by match-stored-to-produced.ts. */
   readonly places: number[];
 }
 

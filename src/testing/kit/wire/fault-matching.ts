@@ -3,11 +3,11 @@
  * claims the matching partitions that are still unclaimed, and a drop or close applies unless errors have claimed the
  * entire request.
  */
-import type { ApiName } from "../../../protocol/wire/apis.js";
+import type { ApiName } from "../../../protocol/wire/supported-apis.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { errorDepth } from "./message-layouts.js";
-import { KINDS, type Rule } from "./fault-rule.js";
-import type { Target } from "./fault-targets.js";
+import { errorDepth } from "./resource-field-paths.js";
+import { KINDS, type Rule } from "./validate-fault-rule.js";
+import type { Target } from "./find-and-edit-resources.js";
 
 /** The request attributes that faults are matched against. */
 export interface Facts {

@@ -2,10 +2,10 @@
  * Tracks the partitions of fetch sessions (KIP-227), because an incremental Fetch covers all of them but lists only the
  * changed ones.
  */
-import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { isFlexible } from "../../../protocol/wire/frame.js";
-import type { Request } from "./request.js";
-import type { Naming, Target } from "./fault-targets.js";
+import type { Request } from "./lazily-decoded-request.js";
+import type { Naming, Target } from "./find-and-edit-resources.js";
 
 /** Exceeds the default session cache size of five brokers combined. Beyond it, the oldest session is evicted. */
 const SESSIONS_MAX = 10_000;

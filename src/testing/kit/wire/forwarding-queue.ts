@@ -1,7 +1,7 @@
 /**
  * The queue of request bytes for the broker. It blocks while the broker pauses reading or an earlier request is held.
  */
-import type { Interception } from "./interception.js";
+import type { Interception } from "./interceptor-interfaces.js";
 
 export class ForwardingQueue {
   onData: (chunk: Uint8Array) => void = () => undefined;

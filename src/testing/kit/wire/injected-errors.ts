@@ -3,9 +3,9 @@ import { unsupportedApiVersions } from "../../../broker/server/api/18-api-versio
 import { errorResponse } from "../../../broker/server/error-responses.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
-import { hasShareSession, levelsOf } from "./message-layouts.js";
-import { type Request, withoutLength } from "./request.js";
-import { withError, without } from "./fault-targets.js";
+import { hasShareSession, levelsOf } from "./resource-field-paths.js";
+import { type Request, withoutLength } from "./lazily-decoded-request.js";
+import { withError, without } from "./find-and-edit-resources.js";
 import type { ErrorStrike, Ruled } from "./fault-matching.js";
 
 type Errors = readonly ErrorStrike<Ruled>[];

@@ -1,16 +1,16 @@
 /** Intercepts one request and its response, applies matching faults, and records the exchange. */
 import type { Clock } from "../../../platform/world/clock.js";
-import type { Exchange } from "../recording-types.js";
-import type { Faults, LiveFault } from "./faults.js";
+import type { Exchange } from "../recorded-traffic-types.js";
+import type { Faults, LiveFault } from "./injected-fault-registry.js";
 import type { FetchSessions } from "./fetch-sessions.js";
 import { requestDespite, responseWith } from "./injected-errors.js";
-import { isKnownByResponse, levelsOf } from "./message-layouts.js";
-import type { Members, Peer } from "./members.js";
-import type { Fate, Outcome, Interception, RequestState } from "./interception.js";
-import type { Rebalances } from "./rebalance.js";
-import type { Recording } from "./recording.js";
-import { type Request, withoutLength } from "./request.js";
-import { type Naming, rootOf, type Target, targetsIn } from "./fault-targets.js";
+import { isKnownByResponse, levelsOf } from "./resource-field-paths.js";
+import type { Members, Peer } from "./group-member-tracker.js";
+import type { Fate, Outcome, Interception, RequestState } from "./interceptor-interfaces.js";
+import type { Rebalances } from "./endless-rebalance-fault.js";
+import type { Recording } from "./traffic-recorder.js";
+import { type Request, withoutLength } from "./lazily-decoded-request.js";
+import { type Naming, rootOf, type Target, targetsIn } from "./find-and-edit-resources.js";
 import type { FaultMatch } from "./fault-matching.js";
 
 /** State shared by all connections. */

@@ -6,10 +6,16 @@
  */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../../platform/world/network.js";
-import type { TlsPeer } from "../../../platform/world/tls.js";
-import { Frames, LENGTH_BYTES } from "./frames.js";
+import type { TlsPeer } from "../../../platform/world/tls-option-types.js";
+import { Frames, LENGTH_BYTES } from "./lenient-frame-splitter.js";
 import { ForwardingQueue } from "./forwarding-queue.js";
-import { type Inspector, type Outcome, type Interception, type RequestState, untouched } from "./interception.js";
+import {
+  type Inspector,
+  type Outcome,
+  type Interception,
+  type RequestState,
+  untouched,
+} from "./interceptor-interfaces.js";
 
 /** The default `socket.request.max.bytes`. From the first larger request on, data is forwarded without inspection. */
 const REQUEST_MAX_BYTES = 100 << 20;

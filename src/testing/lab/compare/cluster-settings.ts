@@ -4,7 +4,7 @@
  */
 import { nodeSettings } from "../../../node/dev-settings.js";
 import type { Remote } from "../../../platform/world/network.js";
-import { type Configuration, leaseSettings, type Profile } from "./configurations.js";
+import { type Configuration, leaseSettings, type Profile } from "./benchmarked-configurations.js";
 
 /** Where a node listens, and what it advertises. */
 export interface NodePorts {

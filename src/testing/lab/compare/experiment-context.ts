@@ -1,10 +1,10 @@
 /** Types and helpers shared by all experiments, including their `World`, temporary directory and child processes. */
-import { errorMessage } from "../../../platform/base/cross-realm.js";
-import type { HostWorld } from "../../../platform/host/world.js";
-import type { Configuration, Profile } from "./configurations.js";
-import type { Processes } from "./processes.js";
-import type { FaultOutcome, Measurement, MetricId, Timeline } from "./results.js";
-import type { CoordinationService } from "./coordination-service.js";
+import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
+import type { HostWorld } from "../../../platform/host/create-real-world.js";
+import type { Configuration, Profile } from "./benchmarked-configurations.js";
+import type { Processes } from "./child-process-tracker.js";
+import type { FaultOutcome, Measurement, MetricId, Timeline } from "./benchmark-result-types.js";
+import type { CoordinationService } from "./zookeeper-ensemble.js";
 
 export interface Lab {
   readonly world: HostWorld;

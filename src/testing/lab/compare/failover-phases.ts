@@ -1,6 +1,6 @@
 /** Splits the time of a failover into phases, from events of several processes. */
-import type { LoggedEvent } from "./events.js";
-import { PHASES, type Measurement, type Phase } from "./results.js";
+import type { LoggedEvent } from "./parse-node-log-events.js";
+import { PHASES, type Measurement, type Phase } from "./benchmark-result-types.js";
 
 export interface Failover {
   readonly faultMs: number;

@@ -9,15 +9,15 @@
  */
 import { measuredDurationText } from "../../../platform/format/durations.js";
 import { listed } from "../../../platform/format/lists.js";
-import { type Cell, table } from "../../../platform/base/table.js";
+import { type Cell, table } from "../../../platform/base/terminal-table.js";
 import { wrapped } from "../../../platform/base/word-wrap.js";
-import type { Conditions, FaultArm, FaultOutcome, Results } from "./results.js";
-import { DECIDING_ROUNDS, measuredArms, summarize, type Summary } from "./summary.js";
-import type { Row } from "./summary/row.js";
-import { type Cause, causeText, placeText } from "./summary/gap-attribution.js";
+import type { Conditions, FaultArm, FaultOutcome, Results } from "./benchmark-result-types.js";
+import { DECIDING_ROUNDS, measuredArms, summarize, type Summary } from "./summarize-measurements.js";
+import type { Row } from "./summary/metric-comparison-row.js";
+import { type Cause, causeText, placeText } from "./summary/performance-gap-attribution.js";
 import { conclusionsOf } from "./summary/conclusions.js";
-import { faultArms, gapsMs, gapTexts, worstOutcome } from "./summary/worst-outcome.js";
-import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/format.js";
+import { faultArms, gapsMs, gapTexts, worstOutcome } from "./summary/worst-fault-outcome.js";
+import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/format-values-and-labels.js";
 
 const WIDTH = 120;
 const LABEL_WIDTH = 36;

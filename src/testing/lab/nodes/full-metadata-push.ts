@@ -3,7 +3,7 @@
  * full push by each new controller.
  */
 import { encodeCall } from "../../../controller/coordination/calls/envelope.js";
-import { FEED } from "../../../controller/coordination/wire.js";
+import { FEED } from "../../../controller/coordination/broker-controller-messages.js";
 import type { Rpc, RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
 
 export class FullMetadataPush implements Rpc {

@@ -1,10 +1,10 @@
 /**
  * Records when this node applied metadata changes. The times are queried later, so reporting does not affect timing.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { MetadataImage, ImageChanges } from "../../../controller/metadata/image.js";
-import { Signal } from "../../../platform/world/signal.js";
-import type { World } from "../../../platform/world/world.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { MetadataImage, ImageChanges } from "../../../controller/metadata/image-interfaces.js";
+import { Signal } from "../../../platform/world/condition-variable.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 
 /** The name prefix of the topics whose apply times are recorded. */
 export const PROBE = "probe-";

@@ -3,9 +3,9 @@
  * responses with its parent over IPC, and exits when the IPC channel closes.
  */
 import "../../../platform/host/process/launch.js";
-import { machineMs } from "../../../platform/host/machine-clock.js";
-import type { MetricSnapshot } from "../../../platform/host/metrics/meter.js";
-import { onParentMessage, sendToParent } from "../../../platform/host/process/parent.js";
+import { machineMs } from "../../../platform/host/cross-process-monotonic-clock.js";
+import type { MetricSnapshot } from "../../../platform/host/metrics/scrape-collector.js";
+import { onParentMessage, sendToParent } from "../../../platform/host/process/parent-exit-and-ipc.js";
 import {
   commandLine,
   exit,
@@ -13,24 +13,24 @@ import {
   onStopSignal,
   onUncaughtError,
   pathBeside,
-} from "../../../platform/host/process/process.js";
+} from "../../../platform/host/process/args-env-stdio.js";
 import { openLog, type LogSink } from "../../../platform/host/logging/logger.js";
-import type { Carrier } from "../../../platform/world/rpc-carrier.js";
-import { RpcHub } from "../../../platform/host/rpc/hub.js";
+import type { Carrier } from "../../../platform/world/rpc-transport-adapter.js";
+import { RpcHub } from "../../../platform/host/rpc/stream-router.js";
 import { PortCarrier } from "../../../platform/host/rpc/message-port.js";
 import { startThread } from "../../../platform/host/threads/thread.js";
-import { makeWorld, type HostWorld } from "../../../platform/host/world.js";
-import { uuid } from "../../../platform/base/ids.js";
-import { override } from "../../../platform/base/override.js";
-import { brokerCoordination } from "../../../node/coordination.js";
+import { makeWorld, type HostWorld } from "../../../platform/host/create-real-world.js";
+import { uuid } from "../../../platform/base/branded-id-types.js";
+import { override } from "../../../platform/base/method-override-proxy.js";
+import { brokerCoordination } from "../../../node/select-raft-or-zookeeper.js";
 import type { BrokerConfig, NodeConfig } from "../../../node/config.js";
 import { processConfig, type ZooKeeperNodeConfig } from "../../../node/process-config.js";
 import { readSettings } from "../../../node/settings.js";
-import { errorMessage } from "../../../platform/base/cross-realm.js";
-import type { Coordination } from "../../../controller/coordination/coordination.js";
-import type { World } from "../../../platform/world/world.js";
+import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
+import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { FullMetadataPush } from "./full-metadata-push.js";
-import { MetadataNode } from "./metadata-node.js";
+import { MetadataNode } from "./metadata-only-broker.js";
 
 export interface Question {
   readonly id: number;
@@ -48,7 +48,7 @@ interface Running {
 }
 
 async function run(): Promise<void> {
-  // The argument comes from metadata-cluster.ts, and holds node settings and benchmark switches.
+  // The argument comes from metadata-only-cluster.ts, and holds node settings and benchmark switches.
   const given = JSON.parse(commandLine()[0] ?? "") as readonly (readonly [string, string])[];
   const log = openLog({ level: "info" });
   onUncaughtError((error) => fail(log, error));

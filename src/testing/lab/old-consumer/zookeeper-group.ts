@@ -16,10 +16,10 @@
  *
  * Unlike the original, a member reads offsets only after claiming a partition, so that it cannot miss the last commit.
  */
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ZkResult, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
-import type { Counts, Group, Member } from "./measure.js";
-import { Ownerships, rangesOf } from "./ownership.js";
+import type { Counts, Group, Member } from "./measure-rebalance-cost.js";
+import { Ownerships, rangesOf } from "./partition-ownership-history.js";
 
 const GROUP = "/consumers/readers";
 /** Each member and each owned partition has an ephemeral znode. */

@@ -5,9 +5,9 @@
 import type { MachineHalt } from "../../sim-host/machine.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Simulation } from "../../sim-host/simulation.js";
-import type { Plan } from "../plan/plan.js";
-import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./ensemble-member.js";
-import type { Host } from "./host.js";
+import type { Plan } from "../plan/plan-schema.js";
+import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./zookeeper-ensemble-member.js";
+import type { Host } from "./auto-restarting-process.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "./node.js";
 
 /** The default ZooKeeper session timeout, which equals the broker session timeout in Raft mode. */

@@ -1,17 +1,17 @@
 /** One node on a simulated machine, with the same settings and roles as one started by `kontiki node`. */
 import { startBroker, type BrokerRole } from "../../../node/broker-role.js";
-import { quorumCoordination } from "../../../node/quorum-coordination.js";
+import { quorumCoordination } from "../../../node/raft-mode-broker-session.js";
 import { startController, type ControllerRole } from "../../../node/controller-role.js";
-import { jobs } from "../../../node/in-process-jobs.js";
+import { jobs } from "../../../node/simulation-worker-jobs.js";
 import { processConfig, type ProcessConfig } from "../../../node/process-config.js";
 import { readSettings } from "../../../node/settings.js";
-import type { Reserve } from "../../../broker/log/directory/disk-space.js";
+import type { Reserve } from "../../../broker/log/directory/free-space-levels.js";
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
-import type { SimWorld } from "../../sim-host/world.js";
+import type { SimWorld } from "../../sim-host/create-simulated-world.js";
 import type { BrokerSession } from "../../../controller/coordination/broker-session-client.js";
 import { zookeeperSession, type ZooKeeperMembership } from "../../../controller/zookeeper/coordination/membership.js";
-import type { Host } from "./host.js";
+import type { Host } from "./auto-restarting-process.js";
 
 export const BROKER_PORT = 9092;
 export const CONTROLLER_PORT = 9093;

@@ -3,11 +3,11 @@
  * `CorruptionTracker`.
  */
 import type { DiskFaults } from "../../sim-host/disk-faults.js";
-import { controllerAmong } from "../active-controller.js";
+import { controllerAmong } from "../find-active-controller.js";
 import { getOrInsert } from "../map-helpers.js";
-import type { FaultPlan } from "../plan/plan.js";
+import type { FaultPlan } from "../plan/plan-schema.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-injector.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./injector-interface.js";
 
 const ASK_AGAIN_MS = 500;
 

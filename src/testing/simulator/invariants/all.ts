@@ -45,11 +45,11 @@ import {
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "./isr.js";
 import { leaderInIsrOrElr, oneLeaderPerEpoch, partitionEpochs, placeLost, replicasLeaveLast } from "./leadership.js";
-import { memoryNotNegative } from "./memory.js";
-import { renewalCovered } from "./leases.js";
+import { memoryNotNegative } from "./memory-budget-counters.js";
+import { renewalCovered } from "./broker-lease-handover.js";
 import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
-import { producerIdBlocks, topicIds } from "./ids.js";
+import { producerIdBlocks, topicIds } from "./topic-and-producer-ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
 import { slowDiskYields, unreachableLeaderYields } from "./degraded-brokers.js";
 import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";

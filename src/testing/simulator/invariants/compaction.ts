@@ -1,5 +1,10 @@
-import { type LoggedRecord, loggedRecords, newestOf, TransactionOutcomes } from "../probes/logged-records.js";
-import type { LogReplica, SegmentBytes } from "../probes/log-replica.js";
+import {
+  type LoggedRecord,
+  loggedRecords,
+  newestOf,
+  TransactionOutcomes,
+} from "../probes/records-and-transaction-outcomes.js";
+import type { LogReplica, SegmentBytes } from "../probes/replica-segments-probe.js";
 import { type Invariant } from "./invariant.js";
 
 /** Checked when a compacted segment replaces older ones, and at the end of the run across all replicas. */

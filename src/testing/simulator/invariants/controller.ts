@@ -1,7 +1,7 @@
 /** Invariants of the active controller's responses, leases and broker registrations. */
 import { heartbeatTimeoutMs, undisputedMs } from "../../../controller/coordination/failure-detector/broker-liveness.js";
 import type { ProcessConfig } from "../../../node/process-config.js";
-import { nodeId } from "../../../platform/base/ids.js";
+import { nodeId } from "../../../platform/base/branded-id-types.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { Invariant } from "./invariant.js";

@@ -1,10 +1,10 @@
 /** Invariants for running brokers that have a slow disk, or that their followers cannot reach. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
-import { partitionsOf } from "../active-controller.js";
-import { minIsrOf } from "../health.js";
+import { partitionsOf } from "../find-active-controller.js";
+import { minIsrOf } from "../cluster-health-checks.js";
 import { count } from "../map-helpers.js";
-import type { FaultPlan } from "../plan/plan.js";
+import type { FaultPlan } from "../plan/plan-schema.js";
 import type { Run } from "../run-types.js";
 import { SingleFaults } from "./failover.js";
 import type { Invariant } from "./invariant.js";

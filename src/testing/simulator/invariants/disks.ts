@@ -1,14 +1,14 @@
 /** Invariants of disks that fill up, fail or are replaced. */
 import { TRANSACTIONS_TOPIC } from "../../../broker/transactions/transactions-topic.js";
-import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
-import { partitionsOf } from "../active-controller.js";
-import { minIsrOf } from "../health.js";
+import { partitionsOf } from "../find-active-controller.js";
+import { minIsrOf } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
-import type { TopicPlan } from "../plan/plan.js";
+import type { TopicPlan } from "../plan/plan-schema.js";
 import type { FailedSync } from "../probes/failed-syncs.js";
-import type { LogReplica } from "../probes/log-replica.js";
+import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { PartitionBatches } from "../probes/partition-batches.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";

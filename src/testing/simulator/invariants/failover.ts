@@ -2,9 +2,9 @@
  * Invariants on when leadership must move and when it must not. They apply while an otherwise healthy cluster has a
  * single fault.
  */
-import { partitionsOf } from "../active-controller.js";
-import { unhealthyReason } from "../health.js";
-import type { FaultPlan } from "../plan/plan.js";
+import { partitionsOf } from "../find-active-controller.js";
+import { unhealthyReason } from "../cluster-health-checks.js";
+import type { FaultPlan } from "../plan/plan-schema.js";
 import type { PartitionBatches } from "../probes/partition-batches.js";
 import type { Run } from "../run-types.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";

@@ -1,9 +1,9 @@
 /** Defines invariants, and attaches them to a run. */
-import { type Probes, ProbeObserver } from "../probes/probes.js";
-import type { Plan } from "../plan/plan.js";
+import { type Probes, ProbeObserver } from "../probes/dispatch-io-to-probes.js";
+import type { Plan } from "../plan/plan-schema.js";
 import { type Phase, type Run, textOf } from "../run-types.js";
-import { watchCoverage } from "../coverage/detect-points.js";
-import type { Listeners } from "../probes/listeners.js";
+import { watchCoverage } from "../coverage/detect-io-scenarios.js";
+import type { Listeners } from "../probes/event-emitter.js";
 
 export interface Invariant {
   /** The name under which violations are reported. */

@@ -1,7 +1,7 @@
 /** Invariants of the set of in-sync replicas. */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { minIsrOf } from "../health.js";
-import type { LogReplica } from "../probes/log-replica.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { minIsrOf } from "../cluster-health-checks.js";
+import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 

@@ -1,7 +1,7 @@
 /** Invariants of partition leader elections and epochs. */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { partitionsOf } from "../active-controller.js";
-import { isUncleanEnabled } from "../health.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { partitionsOf } from "../find-active-controller.js";
+import { isUncleanEnabled } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { Invariant } from "./invariant.js";
 

@@ -4,8 +4,8 @@
  */
 import { decodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
 import type { SimNode } from "../cluster/node.js";
-import { partitionsOf } from "../active-controller.js";
-import type { LogReplica } from "../probes/log-replica.js";
+import { partitionsOf } from "../find-active-controller.js";
+import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";
 

@@ -1,8 +1,8 @@
 /** Invariants of the quorum's elections and of changes to its voters. */
-import { votersChanged } from "../../../controller/raft/members.js";
+import { votersChanged } from "../../../controller/raft/membership-codec-and-majority.js";
 import { memberKey } from "../../../controller/raft/types.js";
 import { getOrInsert } from "../map-helpers.js";
-import type { Vote, EntryFact } from "../probes/raft-node.js";
+import type { Vote, EntryFact } from "../probes/raft-files-probe.js";
 import type { SentRaftMessage } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";
 

@@ -2,8 +2,8 @@
 import type { Membership } from "../../../controller/raft/types.js";
 import { crc32cParts } from "../../../platform/base/crc32c.js";
 import { getOrInsert } from "../map-helpers.js";
-import { AppliedMetadata } from "../probes/applied-metadata.js";
-import type { RaftNode, SnapshotPoint, EntryFact, VoterKey } from "../probes/raft-node.js";
+import { AppliedMetadata } from "../probes/applied-metadata-comparison.js";
+import type { RaftNode, SnapshotPoint, EntryFact, VoterKey } from "../probes/raft-files-probe.js";
 import { isMajority } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";
 

@@ -1,6 +1,6 @@
 /** Invariants of transactions. */
 import { getOrInsert } from "../map-helpers.js";
-import type { LogReplica } from "../probes/log-replica.js";
+import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import type { TransactionDecision } from "../probes/transaction-probe.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";

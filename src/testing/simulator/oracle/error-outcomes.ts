@@ -5,7 +5,7 @@
  * timeouts after a request was sent.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
-import type { Completion } from "./operation.js";
+import type { Completion } from "./client-operation-types.js";
 
 export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
 

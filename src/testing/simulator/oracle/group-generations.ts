@@ -4,8 +4,8 @@
  * name starts from the first generation.
  */
 import { getOrInsert } from "../map-helpers.js";
-import type { Entry } from "./history.js";
-import type { Allowances } from "./rule.js";
+import type { Entry } from "./client-operation-history.js";
+import type { Allowances } from "./rule-interface.js";
 
 interface Group {
   /** In ascending order. */

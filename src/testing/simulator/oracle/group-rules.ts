@@ -1,9 +1,9 @@
 /** Rules for consumer groups and their committed offsets. */
 import { getOrInsert } from "../map-helpers.js";
 import { Generations } from "./group-generations.js";
-import type { Commit } from "./history.js";
-import type { Partition } from "./operation.js";
-import type { Rule } from "./rule.js";
+import type { Commit } from "./client-operation-history.js";
+import type { Partition } from "./client-operation-types.js";
+import type { Rule } from "./rule-interface.js";
 
 export const groupOwner: Rule = {
   name: "group-owner",

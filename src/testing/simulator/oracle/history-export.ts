@@ -1,5 +1,5 @@
 /** Exports a history as NDJSON, similar to Jepsen's histories. */
-import { type Entry, valueText } from "./history.js";
+import { type Entry, valueText } from "./client-operation-history.js";
 
 export class History {
   readonly entries: Entry[] = [];

@@ -1,6 +1,6 @@
 /** Rules for the metadata that clients see. */
 import { count, getOrInsert } from "../map-helpers.js";
-import type { Rule } from "./rule.js";
+import type { Rule } from "./rule-interface.js";
 
 interface Topic {
   readonly name: string;

@@ -2,9 +2,18 @@
  * The content of each log as consumers have observed it: values by offset, the corresponding writes, and the end
  * offset.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { counterOf, type Entry, FOREIGN, MARKER, type Poll, type Write, type Writer, writerOf } from "./history.js";
-import type { Partition } from "./operation.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import {
+  counterOf,
+  type Entry,
+  FOREIGN,
+  MARKER,
+  type Poll,
+  type Write,
+  type Writer,
+  writerOf,
+} from "./client-operation-history.js";
+import type { Partition } from "./client-operation-types.js";
 
 /** One record that a reader saw. */
 export interface ObservedRecord {

@@ -1,7 +1,7 @@
 /** The deliveries and acknowledgements of each record, as share group members have observed them. */
 import { getOrInsert } from "../map-helpers.js";
-import { type Entry, type FinalLog, MARKER } from "./history.js";
-import type { Partition } from "./operation.js";
+import { type Entry, type FinalLog, MARKER } from "./client-operation-history.js";
+import type { Partition } from "./client-operation-types.js";
 import { type Acknowledgement, bySharePartition, type SharePartition, type Verdict } from "./share-history.js";
 
 export interface SharedRecord {

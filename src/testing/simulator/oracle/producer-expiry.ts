@@ -3,8 +3,8 @@
  * and out-of-sequence batches. A batch's append time lies between its first send attempt and its acknowledgement or
  * first read.
  */
-import type { Write } from "./history.js";
-import type { Allowances } from "./rule.js";
+import type { Write } from "./client-operation-history.js";
+import type { Allowances } from "./rule-interface.js";
 
 /** Whether the producer's state may have expired between `last` and the append of `next` at this offset. */
 export function mayHaveExpired(allowances: Allowances, last: Write, next: Write, place: number): boolean {

@@ -1,9 +1,17 @@
 /** Rules for the records that consumers receive. */
 import { getOrInsert } from "../map-helpers.js";
-import { MARKER, valueText, writeText, type Transaction, type Write, type FinalLog, counterOf } from "./history.js";
-import type { Partition } from "./operation.js";
+import {
+  MARKER,
+  valueText,
+  writeText,
+  type Transaction,
+  type Write,
+  type FinalLog,
+  counterOf,
+} from "./client-operation-history.js";
+import type { Partition } from "./client-operation-types.js";
 import { mayRepeat } from "./producer-expiry.js";
-import type { Rule } from "./rule.js";
+import type { Rule } from "./rule-interface.js";
 
 export const badBytes: Rule = {
   name: "bad-bytes",

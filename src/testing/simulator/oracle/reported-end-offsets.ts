@@ -1,6 +1,6 @@
 /** The increasing end offsets that brokers have returned to clients. Later requests must not return lower offsets. */
 import { getOrInsert } from "../map-helpers.js";
-import type { Partition } from "./operation.js";
+import type { Partition } from "./client-operation-types.js";
 
 export interface ReportedEnd {
   readonly atMs: number;

@@ -1,5 +1,5 @@
 /** Rules for the client-visible behavior of the schema registry. */
-import type { Rule } from "./rule.js";
+import type { Rule } from "./rule-interface.js";
 
 export const schemaIdOnce: Rule = {
   name: "schema-id-once",

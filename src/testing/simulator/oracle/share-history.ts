@@ -1,6 +1,6 @@
 /** The entries of a history that are about share groups (KIP-932). */
 import { getOrInsert } from "../map-helpers.js";
-import type { Operation, Completion, Partition } from "./operation.js";
+import type { Operation, Completion, Partition } from "./client-operation-types.js";
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
 

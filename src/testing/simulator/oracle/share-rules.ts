@@ -1,7 +1,7 @@
 /** Rules for share groups. */
-import { type FinalLog, MARKER, transactionText, valueText } from "./history.js";
+import { type FinalLog, MARKER, transactionText, valueText } from "./client-operation-history.js";
 import { dueAt, recordText, mayBe } from "./observed-share-groups.js";
-import { type Allowances, removableIn, type Rule, mayForget } from "./rule.js";
+import { type Allowances, removableIn, type Rule, mayForget } from "./rule-interface.js";
 import { type Delivery, type SharePartition, shareText, type DeadLetter, type FinalShare } from "./share-history.js";
 
 /** Each delivery is checked immediately as far as possible, and compared with the log at the end of the run. */

@@ -9,11 +9,11 @@ import {
   type FinalLog,
   MARKER,
   type Source,
-} from "./history.js";
+} from "./client-operation-history.js";
 import type { ObservedRecord } from "./observed-logs.js";
-import type { Partition } from "./operation.js";
+import type { Partition } from "./client-operation-types.js";
 import { ReportedEnds } from "./reported-end-offsets.js";
-import type { Rule } from "./rule.js";
+import type { Rule } from "./rule-interface.js";
 
 export const abortedRead: Rule = {
   name: "aborted-read",

@@ -1,9 +1,9 @@
 /** Rules for writes: each is stored once and in order, and none that was acknowledged is lost. */
 import { getOrInsert } from "../map-helpers.js";
-import { valueText, writeText, type Write, type FinalLog, valueOf } from "./history.js";
-import type { Partition } from "./operation.js";
+import { valueText, writeText, type Write, type FinalLog, valueOf } from "./client-operation-history.js";
+import type { Partition } from "./client-operation-types.js";
 import { mayRepeat, mayHaveExpired } from "./producer-expiry.js";
-import { copiesMax, type Rule } from "./rule.js";
+import { copiesMax, type Rule } from "./rule-interface.js";
 
 /** A leader may append a batch again after the state of its idempotent producer has expired. */
 export const duplicate: Rule = {

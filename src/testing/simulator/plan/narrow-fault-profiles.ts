@@ -4,10 +4,10 @@
  */
 import { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
-import { logUniform } from "../faults/fault-injector.js";
+import { logUniform } from "../faults/injector-interface.js";
 import { drawSettings, drawTopicConfigs } from "./random-settings.js";
 import { drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
-import type { ClientPlan, FaultPlan, Plan } from "./plan.js";
+import type { ClientPlan, FaultPlan, Plan } from "./plan-schema.js";
 
 const IDS: readonly number[] = [1, 2, 3];
 const TOPIC = "t1";

@@ -5,9 +5,9 @@
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
-import { logUniform } from "../faults/fault-injector.js";
-import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../faults/fault-injectors.js";
-import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
+import { logUniform } from "../faults/injector-interface.js";
+import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../faults/injector-registry.js";
+import type { ClientPlan, Plan, TopicPlan } from "./plan-schema.js";
 
 export interface DrawnDisks {
   /** The kinds of faults. */

@@ -1,6 +1,6 @@
 /** Optional features that are added to the plans of some seeds. They do not affect the plans of other seeds. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import type { Plan, ClientPlan, FaultPlan } from "./plan.js";
+import type { Plan, ClientPlan, FaultPlan } from "./plan-schema.js";
 import { withShareGroups } from "./random-share-groups.js";
 
 /** The optional features in the order in which they are added, each with the fraction of seeds that get it. */
@@ -41,7 +41,7 @@ function withRacks(seeded: SeededRandom, plan: Plan): Plan {
 
 /**
  * These clock rates differ by almost 15 %, the maximum that leases tolerate
- * (src/controller/raft/core/lease-renewal.ts).
+ * (src/controller/raft/core/broker-lease-window.ts).
  */
 const RATES = { slow: 0.95, fast: 1.09 };
 

@@ -2,16 +2,22 @@
  * Generates ("draws") a random plan from a seed: the kinds and rate of faults, settings, topics and clients. Each seed
  * uses a different subset of features (swarm testing).
  */
-import { isReplicated, SHARE_NAMES } from "../../../platform/world/memory-shares.js";
+import { isReplicated, SHARE_NAMES } from "../../../platform/world/memory-budget-split.js";
 import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
-import { MEMBERS } from "../cluster/ensemble-member.js";
-import { FAULT_INJECTORS, STALL_KINDS, SWARM_KINDS, ZOOKEEPER_KINDS, NAMES_SILENT } from "../faults/fault-injectors.js";
-import { logUniform } from "../faults/fault-injector.js";
-import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan.js";
+import { MEMBERS } from "../cluster/zookeeper-ensemble-member.js";
+import {
+  FAULT_INJECTORS,
+  STALL_KINDS,
+  SWARM_KINDS,
+  ZOOKEEPER_KINDS,
+  NAMES_SILENT,
+} from "../faults/injector-registry.js";
+import { logUniform } from "../faults/injector-interface.js";
+import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan-schema.js";
 import { drawDisks, type DrawnDisks } from "./random-disk-faults.js";
 import { type Extra, withExtras } from "./random-optional-features.js";
-import { withDistantNode } from "./random-hardware.js";
+import { withDistantNode } from "./random-slow-links.js";
 import { drawMemory } from "./random-memory-limits.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./random-settings.js";
 import { drawTransactions } from "./random-transactions.js";

@@ -2,10 +2,10 @@
  * Tracks when each simulated volume last ran out of space or regained it, and how long the nodes have been free of
  * other faults.
  */
-import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
+import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/free-space-levels.js";
 import type { SimNode } from "../cluster/node.js";
-import { controllerAmong } from "../active-controller.js";
-import { VOLUME_KINDS } from "../faults/fault-injectors.js";
+import { controllerAmong } from "../find-active-controller.js";
+import { VOLUME_KINDS } from "../faults/injector-registry.js";
 import type { Run } from "../run-types.js";
 import type { RaftProbe } from "./raft-probe.js";
 

@@ -3,11 +3,11 @@
  * The next process truncates each log to the data known to be on disk, and reports the loss when it registers, which
  * removes the node from the ISR. Until that registration is committed, the ISR may contain a node that lacks records.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { ObservedLife } from "../../sim-host/io-observer.js";
-import type { ControllerProbe } from "./controller-probe.js";
+import type { ControllerProbe } from "./controller-rpc-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
-import type { Listeners } from "./listeners.js";
+import type { Listeners } from "./event-emitter.js";
 
 export interface FailedSync {
   readonly node: number;

@@ -2,8 +2,8 @@
  * The faults that have taken effect on each node, according to the simulated machines. A node's report of lost records
  * or a bad disk is accepted only if a fault recorded here explains it.
  */
-import type { PartitionImage } from "../../../controller/metadata/image.js";
-import type { Excuse } from "../invariant-excuses.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { Run } from "../run-types.js";
 import type { LogProbe } from "./log-probe.js";

@@ -3,15 +3,15 @@
  * log.
  */
 import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { MOVING_IN, MOVING_OUT } from "../../../broker/log/move/move-names.js";
 import { getOrInsert } from "../map-helpers.js";
-import type { FileContent } from "../../sim-host/file-content.js";
+import type { FileContent } from "../../sim-host/file-page-cache.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { isJournal, JournalProbe } from "./journal-probe.js";
-import { LogEvents, LogReplica } from "./log-replica.js";
+import { LogEvents, LogReplica } from "./replica-segments-probe.js";
 import { type BatchFact, PartitionBatches } from "./partition-batches.js";
-import { Listeners } from "./listeners.js";
+import { Listeners } from "./event-emitter.js";
 
 const PARTITION_METADATA = "/partition.metadata";
 

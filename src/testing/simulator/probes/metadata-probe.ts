@@ -1,11 +1,11 @@
 /** The committed metadata: applies each committed batch once, and emits its changes. */
-import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../controller/metadata/image-implementation.js";
 import { decodeBatch, type MetadataRecord, type PartitionChange } from "../../../controller/metadata/records.js";
 import { replay } from "../../../controller/metadata/replay.js";
-import type { Uuid } from "../../../platform/base/ids.js";
-import type { PartitionImage, TopicImage } from "../../../controller/metadata/image.js";
-import type { EntryFact } from "./raft-node.js";
-import { Listeners } from "./listeners.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { PartitionImage, TopicImage } from "../../../controller/metadata/image-interfaces.js";
+import type { EntryFact } from "./raft-files-probe.js";
+import { Listeners } from "./event-emitter.js";
 
 /** A changed partition; `before` includes earlier records of the same batch. */
 export interface RowChanged {

@@ -1,5 +1,5 @@
 /** All batches that any node ever wrote to one partition, and which of them are committed. */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { getOrInsert } from "../map-helpers.js";
 
 /** A batch, identified by base offset, leader epoch, size and checksum. */

@@ -3,9 +3,9 @@
  * as committed once any node has announced it; invariants check whether that was correct.
  */
 import { memberKey, type Membership } from "../../../controller/raft/types.js";
-import { type EntryFact, EntryFacts, type RaftNode, RaftNodeEvents, type VoterKey } from "./raft-node.js";
-import { readRaftMessage, type RaftMessage } from "./raft-message.js";
-import { Listeners } from "./listeners.js";
+import { type EntryFact, EntryFacts, type RaftNode, RaftNodeEvents, type VoterKey } from "./raft-files-probe.js";
+import { readRaftMessage, type RaftMessage } from "./decode-raft-message.js";
+import { Listeners } from "./event-emitter.js";
 import type { Uncommitted } from "./uncommitted-metadata.js";
 
 export interface SentRaftMessage {

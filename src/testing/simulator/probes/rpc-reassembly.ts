@@ -1,6 +1,6 @@
 /** Reassembles calls that brokers and controllers send in parts, so that probes see whole calls. */
 import { decodeCall, kindOf } from "../../../controller/coordination/calls/envelope.js";
-import type { PartMessage } from "../../../controller/coordination/calls/paced-stream.js";
+import type { PartMessage } from "../../../controller/coordination/calls/flow-controlled-stream.js";
 import { concatBytes } from "../../../platform/base/bytes.js";
 
 export class CallParts {

@@ -6,16 +6,20 @@ import {
   prefixOf,
   SHARE_STATE_KEYS,
 } from "../../../protocol/wire/internal/version-prefix.js";
-import { ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue } from "../../../protocol/wire/internal/share-state.js";
+import {
+  ShareSnapshotKey,
+  ShareSnapshotValue,
+  ShareUpdateValue,
+} from "../../../protocol/wire/internal/share-state-records.js";
 import { ShareFetchRequest, ShareFetchResponse } from "../../../protocol/wire/messages/78-share-fetch.js";
 import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../protocol/wire/messages/79-share-acknowledge.js";
-import { Reader } from "../../../protocol/wire/schema.js";
-import { eachRecord } from "../../../protocol/records/record.js";
+import { Reader } from "../../../protocol/wire/message-declaration-dsl.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
-import { Listeners } from "./listeners.js";
+import { Listeners } from "./event-emitter.js";
 import type { LogProbe } from "./log-probe.js";
 
 export const SHARE_APIS: ReadonlySet<number> = new Set([ShareFetchRequest.key, ShareAcknowledgeRequest.key]);

@@ -1,9 +1,9 @@
 /** Decisions of transaction coordinators, read from __transaction_state. */
 import { TransactionLogValue } from "../../../protocol/wire/internal/transaction-log.js";
 import { decodeVersioned } from "../../../protocol/wire/internal/version-prefix.js";
-import { eachRecord } from "../../../protocol/records/record.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
 import type { LogProbe } from "./log-probe.js";
-import type { LogReplica } from "./log-replica.js";
+import type { LogReplica } from "./replica-segments-probe.js";
 import type { BatchFact, PartitionBatches } from "./partition-batches.js";
 
 const TOPIC = "__transaction_state";

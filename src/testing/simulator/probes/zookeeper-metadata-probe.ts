@@ -2,15 +2,15 @@
  * Tracks the committed metadata in ZooKeeper mode, from each controller's writes and confirmed commits. A write whose
  * response was lost may also be committed, which shows in the metadata that the next controller loads.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { changesBetween } from "../../../controller/metadata/changes.js";
-import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
-import type { FeedBatch } from "../../../controller/metadata/publisher.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { changesBetween } from "../../../controller/metadata/image-diff.js";
+import type { ClusterImage } from "../../../controller/metadata/image-implementation.js";
+import type { FeedBatch } from "../../../controller/metadata/stream-to-brokers.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../../../controller/metadata/records.js";
-import type { WrittenBatch, ZnodeLog } from "../../../controller/zookeeper/coordination/znode-log.js";
+import type { WrittenBatch, ZnodeLog } from "../../../controller/zookeeper/coordination/fenced-metadata-writer.js";
 import type { SimProcess } from "../../sim-host/machine.js";
 import type { SimNode } from "../cluster/node.js";
-import { Listeners } from "./listeners.js";
+import { Listeners } from "./event-emitter.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { Uncommitted } from "./uncommitted-metadata.js";
 

@@ -2,13 +2,20 @@
  * Captures the current state of a simulated cluster's Raft quorum or ZooKeeper ensemble. This must not affect the run,
  * so it makes no counted World calls, draws no random numbers and schedules no events.
  */
-import { joinReports } from "../../../controller/quorum/member-reports.js";
-import type { MemberReport } from "../../../controller/raft/quorum.js";
-import type { Absence, Broker, Moment, RaftMoment, Znodes, ZooKeeperMoment } from "../../../protocol/reports/quorum.js";
+import { joinReports } from "../../../controller/quorum/collect-member-states.js";
+import type { MemberReport } from "../../../controller/raft/quorum-interfaces.js";
+import type {
+  Absence,
+  Broker,
+  Moment,
+  RaftMoment,
+  Znodes,
+  ZooKeeperMoment,
+} from "../../../protocol/reports/quorum-view-types.js";
 import { BROKERS, CONTROLLER, CONTROLLER_EPOCH } from "../../../controller/zookeeper/coordination/paths.js";
-import { halvesOf, znodesOf } from "../../../controller/zookeeper/coordination/status-report.js";
+import { halvesOf, znodesOf } from "../../../controller/zookeeper/coordination/ensemble-status-report.js";
 import type { SimCluster } from "../cluster/cluster.js";
-import type { Host } from "../cluster/host.js";
+import type { Host } from "../cluster/auto-restarting-process.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import type { ActiveFaults } from "../faults/active-faults.js";
 

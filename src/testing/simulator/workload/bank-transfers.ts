@@ -4,10 +4,10 @@
  * consistent point. Several clients may share the transactional id and fence each other. A client randomly crashes in a
  * transaction, or leaves a transaction open until it times out.
  */
-import type { ClientPlan } from "../plan/plan.js";
-import type { Partition } from "../oracle/operation.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { drawKeys } from "./payload.js";
 import type { Draft } from "./transactional-partition-writer.js";
 import { TransactionalProducer, type Work } from "./transactional-producer.js";

@@ -8,11 +8,11 @@ import { JoinGroupRequest, JoinGroupResponse } from "../../../protocol/wire/mess
 import { HeartbeatRequest, HeartbeatResponse } from "../../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../../protocol/wire/messages/13-leave-group.js";
 import { SyncGroupRequest, SyncGroupResponse } from "../../../protocol/wire/messages/14-sync-group.js";
-import type { Partition } from "../oracle/operation.js";
-import type { ClientPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import { assigned, assignment, deal, subscription } from "./consumer-protocol.js";
-import type { Actor, ClientProcess } from "./context.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import { assigned, assignment, deal, subscription } from "./classic-assignment-protocol.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { Coordinator } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 

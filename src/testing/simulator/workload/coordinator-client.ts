@@ -7,14 +7,14 @@ import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from "../../../protocol/wire/messages/10-find-coordinator.js";
-import type { Message } from "../../../protocol/wire/schema.js";
-import type { Commit, Member } from "../oracle/history.js";
-import type { Partition } from "../oracle/operation.js";
-import { indexesByTopic, offsetsByTopic } from "./requests.js";
-import type { ClusterView } from "./cluster-view.js";
-import type { ClientProcess } from "./context.js";
+import type { Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Commit, Member } from "../oracle/client-operation-history.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import { indexesByTopic, offsetsByTopic } from "./request-building-helpers.js";
+import type { ClusterView } from "./client-metadata-cache.js";
+import type { ClientProcess } from "./shared-client-context.js";
 import type { Fetcher } from "./fetcher.js";
-import { type RequestResult, outcomeIn } from "./broker-link.js";
+import { type RequestResult, outcomeIn } from "./broker-connection.js";
 import { listOffset } from "./list-offset.js";
 
 const ASK_MS = 5_000;

@@ -3,13 +3,13 @@
  * durability guarantees.
  */
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
-import { VOLUME_KINDS } from "../faults/fault-injectors.js";
-import type { Partition } from "../oracle/operation.js";
-import type { Allowances } from "../oracle/rule.js";
+import { VOLUME_KINDS } from "../faults/injector-registry.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import type { Allowances } from "../oracle/rule-interface.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { MachineClock } from "../../sim-host/clock.js";
 import type { MachineHalt } from "../../sim-host/machine.js";
-import type { Plan } from "../plan/plan.js";
+import type { Plan } from "../plan/plan-schema.js";
 import type { Run } from "../run-types.js";
 import { earliestPassedMs } from "../wall-clock-expiry.js";
 

@@ -2,9 +2,9 @@
  * Decodes the records of a Fetch response, and identifies transaction markers and aborted records as a consumer does.
  */
 import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../../protocol/records/batch.js";
-import { readControlRecord } from "../../../protocol/records/control.js";
-import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
-import { FOREIGN, MARKER, type Poll } from "../oracle/history.js";
+import { readControlRecord } from "../../../protocol/records/control-records.js";
+import { eachRecord, type RecordView } from "../../../protocol/records/record-reader.js";
+import { FOREIGN, MARKER, type Poll } from "../oracle/client-operation-history.js";
 import { identityHeader, valueIn } from "./payload.js";
 
 export interface Read extends Pick<

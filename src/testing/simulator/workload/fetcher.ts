@@ -5,12 +5,12 @@
  */
 import { errorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Poll } from "../oracle/history.js";
-import type { Partition } from "../oracle/operation.js";
-import { byTopic, indexesByTopic } from "./requests.js";
-import type { ClusterView } from "./cluster-view.js";
-import type { ClientProcess } from "./context.js";
-import type { Link } from "./broker-link.js";
+import type { Poll } from "../oracle/client-operation-history.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import { byTopic, indexesByTopic } from "./request-building-helpers.js";
+import type { ClusterView } from "./client-metadata-cache.js";
+import type { ClientProcess } from "./shared-client-context.js";
+import type { Link } from "./broker-connection.js";
 import { listOffset } from "./list-offset.js";
 import { InterruptibleSleeps } from "./interruptible-sleeps.js";
 import { readAll } from "./decode-fetched-records.js";

@@ -3,10 +3,10 @@
  * partition from start to end and requests metadata from each broker. It then waits for the run's consumers and groups
  * to reach the same end offsets.
  */
-import type { FinalPosition } from "../oracle/history.js";
-import type { Partition } from "../oracle/operation.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
+import type { FinalPosition } from "../oracle/client-operation-history.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { Coordinator } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 import { listOffset } from "./list-offset.js";

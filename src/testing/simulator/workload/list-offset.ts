@@ -1,8 +1,8 @@
 /** Sends ListOffsets to a leader, for the log start offset, the end offset, or the offset of a timestamp. */
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
-import type { Partition } from "../oracle/operation.js";
-import type { ClusterView } from "./cluster-view.js";
-import type { ClientProcess } from "./context.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import type { ClusterView } from "./client-metadata-cache.js";
+import type { ClientProcess } from "./shared-client-context.js";
 
 const LIST_MS = 5_000;
 

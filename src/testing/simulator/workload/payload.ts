@@ -4,9 +4,9 @@
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { crc32c } from "../../../platform/base/crc32c.js";
-import type { NewRecord } from "../../../protocol/records/builder.js";
+import type { NewRecord } from "../../../protocol/records/batch-builder.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { counterOf, FOREIGN, valueOf, type Write, writerOf } from "../oracle/history.js";
+import { counterOf, FOREIGN, valueOf, type Write, writerOf } from "../oracle/client-operation-history.js";
 
 const MARK = 0x4b746b69;
 const HEAD_BYTES = 16;

@@ -7,16 +7,16 @@
 import type { PartitionLeader } from "../../../client/connection/cluster-metadata.js";
 import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
-import { buildBatch } from "../../../protocol/records/builder.js";
-import type { Write, Writer } from "../oracle/history.js";
-import type { Completion, Partition } from "../oracle/operation.js";
+import { buildBatch } from "../../../protocol/records/batch-builder.js";
+import type { Write, Writer } from "../oracle/client-operation-history.js";
+import type { Completion, Partition } from "../oracle/client-operation-types.js";
 import { outcomeOfAll } from "../oracle/error-outcomes.js";
-import type { ClientPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
-import type { Link } from "./broker-link.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
+import type { Link } from "./broker-connection.js";
 import { drawKeys, recordsOf } from "./payload.js";
-import { nextAttempt, produce, type Produced } from "./produce.js";
+import { nextAttempt, produce, type Produced } from "./single-produce-attempt.js";
 
 /** A batch that is queued or in flight. */
 interface Flight {

@@ -1,15 +1,15 @@
 /** Reassigns partitions while faults are injected, and sometimes cancels a reassignment in progress. */
-import { type NodeId, nodeId } from "../../../platform/base/ids.js";
+import { type NodeId, nodeId } from "../../../platform/base/branded-id-types.js";
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
 } from "../../../protocol/wire/messages/45-alter-partition-reassignments.js";
-import type { AdminOp } from "../oracle/history.js";
+import type { AdminOp } from "../oracle/client-operation-history.js";
 import { outcomeOf } from "../oracle/error-outcomes.js";
-import type { ClientPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
-import { outcomeIn } from "./broker-link.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
+import { outcomeIn } from "./broker-connection.js";
 
 const ASK_MS = 8_000;
 

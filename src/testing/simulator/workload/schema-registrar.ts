@@ -3,10 +3,13 @@
  * for schemas that other brokers have acknowledged.
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
-import { CallRegistryRequest, CallRegistryResponse } from "../../../protocol/wire/internal/call-registry.js";
-import type { ClientPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
+import {
+  CallRegistryRequest,
+  CallRegistryResponse,
+} from "../../../protocol/wire/internal/schema-registry-tunnel-api.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 
 const CALL_MS = 1_500;
 const READS_SHARE = 0.5;

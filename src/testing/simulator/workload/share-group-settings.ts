@@ -1,6 +1,6 @@
 /** The settings of a plan's share group, for brokers and for the oracle. */
 import type { ShareGroup } from "../oracle/share-history.js";
-import type { ClientPlan } from "../plan/plan.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
 
 export type ShareGroupPlan = ClientPlan<"share-group">;
 

@@ -6,11 +6,11 @@ import {
   DescribeShareGroupOffsetsResponse,
 } from "../../../protocol/wire/messages/90-describe-share-group-offsets.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
-import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
-import type { Partition } from "../oracle/operation.js";
+import { eachRecord, type RecordView } from "../../../protocol/records/record-reader.js";
+import type { Partition } from "../oracle/client-operation-types.js";
 import type { DeadLetter } from "../oracle/share-history.js";
-import { byTopic, indexesByTopic } from "./requests.js";
-import type { ClusterView } from "./cluster-view.js";
+import { byTopic, indexesByTopic } from "./request-building-helpers.js";
+import type { ClusterView } from "./client-metadata-cache.js";
 import type { Coordinator } from "./coordinator-client.js";
 import { listOffset } from "./list-offset.js";
 import { identityHeader, valueIn } from "./payload.js";

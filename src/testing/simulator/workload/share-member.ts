@@ -3,17 +3,17 @@
  * broker to consume records. It randomly crashes, rejoins with a new id, or stops heartbeating beyond its session
  * timeout while its workers continue.
  */
-import { uuidFromBytes } from "../../../platform/base/ids.js";
+import { uuidFromBytes } from "../../../platform/base/branded-id-types.js";
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { Coordinator } from "./coordinator-client.js";
 import { InterruptibleSleeps } from "./interruptible-sleeps.js";
 import type { ShareGroupPlan } from "./share-group-settings.js";
-import { type Membership, ShareWorker } from "./share-worker.js";
+import { type Membership, ShareWorker } from "./share-consume-loop.js";
 
 const BEAT_MS = 1_000;
 const RETRY_MS = 200;

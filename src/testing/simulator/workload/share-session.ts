@@ -8,7 +8,7 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../protocol/wire/messages/79-share-acknowledge.js";
-import type { Partition } from "../oracle/operation.js";
+import type { Partition } from "../oracle/client-operation-types.js";
 import {
   type Acknowledgement,
   type AcquiredRecord,
@@ -16,9 +16,9 @@ import {
   type ShareGroup,
   VERDICTS,
 } from "../oracle/share-history.js";
-import { byTopic, indexesByTopic } from "./requests.js";
-import type { ClientProcess } from "./context.js";
-import { type RequestResult, type Link, outcomeIn } from "./broker-link.js";
+import { byTopic, indexesByTopic } from "./request-building-helpers.js";
+import type { ClientProcess } from "./shared-client-context.js";
+import { type RequestResult, type Link, outcomeIn } from "./broker-connection.js";
 import { readAll } from "./decode-fetched-records.js";
 
 /** The acknowledgements for each partition, in ascending offset order. */

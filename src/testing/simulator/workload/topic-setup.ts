@@ -8,10 +8,10 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
-import type { TopicPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
-import type { Link } from "./broker-link.js";
+import type { TopicPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
+import type { Link } from "./broker-connection.js";
 import { type ShareGroupPlan, shareSettingsOf } from "./share-group-settings.js";
 
 const ASK_MS = 5_000;

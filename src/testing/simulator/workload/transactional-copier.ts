@@ -4,11 +4,11 @@
  * running at the end of the run, until all records are copied.
  */
 import { getOrInsert } from "../map-helpers.js";
-import type { Poll, Source } from "../oracle/history.js";
-import type { Partition } from "../oracle/operation.js";
-import type { ClientPlan } from "../plan/plan.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
+import type { Poll, Source } from "../oracle/client-operation-history.js";
+import type { Partition } from "../oracle/client-operation-types.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { Coordinator } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 import type { Draft } from "./transactional-partition-writer.js";

@@ -2,14 +2,14 @@
  * Writes a transactional producer's batches to one partition, one at a time, and assigns their sequence numbers within
  * one producer epoch.
  */
-import { buildBatch } from "../../../protocol/records/builder.js";
-import type { Transaction, Write, Writer } from "../oracle/history.js";
-import type { Partition } from "../oracle/operation.js";
+import { buildBatch } from "../../../protocol/records/batch-builder.js";
+import type { Transaction, Write, Writer } from "../oracle/client-operation-history.js";
+import type { Partition } from "../oracle/client-operation-types.js";
 import { outcomeOfAll } from "../oracle/error-outcomes.js";
-import type { ClusterView } from "./cluster-view.js";
-import type { ClientProcess } from "./context.js";
+import type { ClusterView } from "./client-metadata-cache.js";
+import type { ClientProcess } from "./shared-client-context.js";
 import { recordsOf } from "./payload.js";
-import { nextAttempt, produce, type Produced } from "./produce.js";
+import { nextAttempt, produce, type Produced } from "./single-produce-attempt.js";
 
 /** A batch that is to be written. */
 export interface Draft extends Pick<Write, "partition" | "count" | "amount" | "closes" | "sources" | "keys"> {

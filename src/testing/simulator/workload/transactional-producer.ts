@@ -19,14 +19,14 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
-import type { Message } from "../../../protocol/wire/schema.js";
-import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js";
-import type { Completion, Partition } from "../oracle/operation.js";
+import type { Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Commit, Identity, Transaction, Writer } from "../oracle/client-operation-history.js";
+import type { Completion, Partition } from "../oracle/client-operation-types.js";
 import { getOrInsert } from "../map-helpers.js";
 import { isRejection } from "../oracle/error-outcomes.js";
-import { indexesByTopic, offsetsByTopic } from "./requests.js";
-import type { ClusterView } from "./cluster-view.js";
-import type { ClientProcess } from "./context.js";
+import { indexesByTopic, offsetsByTopic } from "./request-building-helpers.js";
+import type { ClusterView } from "./client-metadata-cache.js";
+import type { ClientProcess } from "./shared-client-context.js";
 import { Coordinator } from "./coordinator-client.js";
 import { type Draft, TransactionalPartitionWriter } from "./transactional-partition-writer.js";
 

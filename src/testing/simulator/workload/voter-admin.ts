@@ -2,18 +2,18 @@
  * An admin client that removes a random voter, possibly the leader, from the quorum, and adds it again after a delay.
  * After the fault phase, it only restores missing voters. It ignores a node that rejoins by itself with a new disk.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/wire/messages/55-describe-quorum.js";
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../../protocol/wire/messages/80-add-raft-voter.js";
 import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from "../../../protocol/wire/messages/81-remove-raft-voter.js";
-import type { ClientPlan } from "../plan/plan.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
 import type { Removals } from "../run-types.js";
-import { ClusterView } from "./cluster-view.js";
-import type { Actor, ClientProcess } from "./context.js";
-import { outcomeIn } from "./broker-link.js";
+import { ClusterView } from "./client-metadata-cache.js";
+import type { Actor, ClientProcess } from "./shared-client-context.js";
+import { outcomeIn } from "./broker-connection.js";
 
 const LOOK_MS = 5_000;
 const ADD_MS = 4_000;

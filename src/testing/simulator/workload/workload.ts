@@ -7,29 +7,29 @@
  * A client whose process dies is restarted after a delay, without its previous state. The outcomes of its in-flight
  * operations remain unknown.
  */
-import { Oracle } from "../oracle/oracle.js";
+import { Oracle } from "../oracle/client-history-checker.js";
 import type { SimProcess } from "../../sim-host/machine.js";
-import type { ClientPlan } from "../plan/plan.js";
+import type { ClientPlan } from "../plan/plan-schema.js";
 import { type Counts, type Removals, type Run, textOf } from "../run-types.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { Admin, adminTopics } from "./admin.js";
+import { Admin, adminTopics } from "./topic-admin-client.js";
 import { Bank } from "./bank-transfers.js";
-import { type Actor, type ClientProcess, Context, type Site } from "./context.js";
-import { ConsumerMember } from "./consumer-member.js";
+import { type Actor, type ClientProcess, Context, type Site } from "./shared-client-context.js";
+import { ConsumerMember } from "./kip848-group-member.js";
 import { Copier } from "./transactional-copier.js";
-import { DiskMover } from "./disk-mover.js";
+import { DiskMover } from "./log-dir-move-client.js";
 import { FinalReader } from "./final-reader.js";
 import { GroupMember } from "./classic-group-member.js";
-import { OffsetMonitor } from "./offset-monitor.js";
+import { OffsetMonitor } from "./committed-offset-poller.js";
 import { Producer } from "./producer.js";
-import { Reader } from "./reader.js";
+import { Reader } from "./standalone-consumer.js";
 import { fillerTopics, Setup } from "./topic-setup.js";
 import { Reassigner } from "./reassigner.js";
 import { Registrar } from "./schema-registrar.js";
 import { ShareMember } from "./share-member.js";
 import { RunAllowances } from "./data-loss-allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
-import { drawVersions, NEWEST, type Versions } from "./requests.js";
+import { drawVersions, NEWEST, type Versions } from "./request-building-helpers.js";
 
 const COME_BACK_MS = 1_500;
 

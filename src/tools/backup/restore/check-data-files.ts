@@ -1,7 +1,7 @@
 /** Checks that a restore's data files are readable, before anything is changed. */
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { forEachConcurrently, Pace } from "../concurrency.js";
+import { forEachConcurrently, Pace } from "../concurrency-and-throttling.js";
 import { unreadableFiles } from "../catalog.js";
 import { chunkKey, type StoredLog } from "../manifest.js";
 import { getWhole, type Store, StoreError } from "../store/store.js";

@@ -3,8 +3,8 @@
  * commit marker and the marker is not later than that time. All markers of a transaction have the same timestamp, so
  * all partitions reach the same decision.
  */
-import { eachRecord } from "../../../protocol/records/record.js";
-import { batchBelow } from "../../copy/batches.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
+import { batchBelow } from "../../copy/convert-fetched-batches.js";
 import { type Batch, batchesIn, endingOf, isDated, loadChunk } from "../data-file.js";
 import type { Chunk, StoredLog } from "../manifest.js";
 import type { Store } from "../store/store.js";

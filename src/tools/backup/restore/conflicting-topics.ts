@@ -5,22 +5,22 @@
 import { counted } from "../../../platform/base/plurals.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
-import { currentLeaders } from "../../../client/cluster/current-metadata.js";
+import { currentLeaders } from "../../../client/cluster/stale-metadata-checks.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
-import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/record-loss.js";
-import { schemaLoss } from "../../common/schema-loss.js";
-import { listOffsetsAtLeaders } from "../../../client/admin/offsets.js";
+import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/topic-deletion-record-counts.js";
+import { schemaLoss } from "../../common/schemas-topic-deletion-guard.js";
+import { listOffsetsAtLeaders } from "../../../client/admin/list-offsets.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { errorOf, grantAdvice, permissionOn } from "../../../client/cluster/error-responses.js";
 import { beside, restoreAgain } from "./suggested-commands.js";
-import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schema-notes.js";
+import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schema-registry-warnings.js";
 import type { Placed, TopicPlan } from "./types.js";
-import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
+import { deletedBefore, type DeletedTopic } from "./topics-in-earlier-backups.js";
 
 /** The permissions that a restore needs on each topic. CREATE is checked when the topic's settings are validated. */
 const RIGHTS = ["write", "alter", "alter-configs"] as const;

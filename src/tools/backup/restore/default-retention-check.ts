@@ -3,11 +3,11 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { observe } from "../../apply/read-cluster-state.js";
-import { changesDefaultRetention, risksOf } from "../../cluster-file/data-loss.js";
-import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import { countRecords } from "../../common/record-loss.js";
+import { changesDefaultRetention, risksOf } from "../../cluster-file/topics-risking-data-loss.js";
+import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
+import { countRecords } from "../../common/topic-deletion-record-counts.js";
 import { isInternal } from "../manifest.js";
-import type { Values } from "./settings.js";
+import type { Values } from "./restored-topic-settings.js";
 
 /**
  * The age of the records does not matter, because recent ones would expire later.

@@ -3,10 +3,10 @@
  * to be deleted. If free space only gets close to the reserve, retention under disk pressure would delete the restored
  * records, so it stays disabled for the restored topics.
  */
-import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
 import { checkTargetDiskSpace, readDiskUsage } from "../../copy/disk-usage.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
-import { type Incoming, nearBytesOf } from "../../disks/disk-space.js";
+import { type Incoming, nearBytesOf } from "../../disks/copy-restore-space-check.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";

@@ -2,15 +2,15 @@
  * Restores one partition. The target log is the only progress state: a restore resumes at its end offset, which
  * resume-check.ts has verified.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { pieceOf } from "../../copy/batches.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { pieceOf } from "../../copy/convert-fetched-batches.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
-import type { Pace } from "../concurrency.js";
+import type { Pace } from "../concurrency-and-throttling.js";
 import type { Batch } from "../data-file.js";
 import type { Store } from "../store/store.js";
 import { committedBatches } from "./committed-batches.js";
-import { markOfEpoch } from "./origin-marks.js";
+import { markOfEpoch } from "./batch-origin-marks.js";
 import { type Tail, tailOf } from "./read-target-log.js";
 import type { PlannedCut } from "./types.js";
 

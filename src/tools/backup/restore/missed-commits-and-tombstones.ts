@@ -7,7 +7,7 @@
  *   still has a value for that key.
  */
 import { createHash } from "node:crypto";
-import { eachRecord } from "../../../protocol/records/record.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { type Batch, endingOf } from "../data-file.js";
 import { type Chunk, settingOf, type StoredLog, type StoredTopic } from "../manifest.js";

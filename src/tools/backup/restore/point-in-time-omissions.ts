@@ -3,7 +3,7 @@
  * topic gets no records.
  */
 import { counted } from "../../../platform/base/plurals.js";
-import { eachRecord } from "../../../protocol/records/record.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";

@@ -1,9 +1,9 @@
 /** Reads the existing contents of a target partition, before a restore appends to it. */
 import { Retriable } from "../../../client/cluster/errors.js";
-import { type Extent, fetchError, fetchStored } from "../../copy/requests.js";
+import { type Extent, fetchError, fetchStored } from "../../copy/fetch-and-append-requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { type Batch, batchesIn } from "../data-file.js";
-import { markOf } from "./origin-marks.js";
+import { markOf } from "./batch-origin-marks.js";
 
 const FETCH_BYTES = 1024 * 1024;
 

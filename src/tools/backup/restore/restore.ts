@@ -2,26 +2,26 @@
  * `kontiki restore`: writes a backup into a running cluster, preserving offsets. The target's logs are the only
  * progress state, so the same command resumes after an interruption or continues with a newer backup.
  *
- *   checks    choose-backup.ts ──▶ plan.ts, resume-check.ts ──▶ check-data-files.ts
+ *   checks    choose-backup.ts ──▶ plan-restore.ts, resume-check.ts ──▶ check-data-files.ts
  *             ──▶ topic-specs.ts ──▶ disk-space.ts ──▶ confirmation (conflicting-topics.ts)
- *   changes   create topics without retention ──▶ log-restore.ts ──▶ enable retention ──▶ groups.ts
- *             ──▶ verify-offsets.ts ──▶ cluster-metadata.ts ──▶ remove the last `RESTORE_MARKER`
+ *   changes   create topics without retention ──▶ log-restore.ts ──▶ enable retention ──▶ group-offsets-and-settings.ts
+ *             ──▶ verify-offsets.ts ──▶ add-missing-metadata.ts ──▶ remove the last `RESTORE_MARKER`
  */
-import type { Uuid } from "../../../platform/base/ids.js";
-import { initCodecs } from "../../../protocol/records/codecs.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { initCodecs } from "../../../protocol/records/compression-codecs.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { isDenied, UserError, Retriable } from "../../../client/cluster/errors.js";
-import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
-import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { RESTORE_MARKER } from "../../cluster/detect-unfinished-restore.js";
+import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
 import { DiskSpaceGate, Stopped } from "../../copy/disk-space-gate.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
-import { checkTarget } from "../../copy/topics.js";
+import { checkTarget } from "../../copy/prepare-target-topics.js";
 import { timeText } from "../../../platform/format/times.js";
-import { forEachConcurrently, type Line, Pace } from "../concurrency.js";
+import { forEachConcurrently, type Line, Pace } from "../concurrency-and-throttling.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
-import { within } from "../consistent-point.js";
+import { within } from "../consistent-offset-snapshot.js";
 import type { Store } from "../store/store.js";
 import { aimAt, alterTopic, storeWords } from "./suggested-commands.js";
 import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
@@ -29,7 +29,7 @@ import { chooseFrom, deniedPartNotes, requireCluster } from "./choose-backup.js"
 import { chunksToRead } from "./committed-batches.js";
 import { type Compared, differences, extentOf } from "./verify-offsets.js";
 import { checkFiles, verifyFiles } from "./check-data-files.js";
-import { restoreGroups, restoreGroupSettings } from "./groups.js";
+import { restoreGroups, restoreGroupSettings } from "./group-offsets-and-settings.js";
 import {
   checkNotRecreated,
   checkRights,
@@ -39,12 +39,12 @@ import {
   replaceQuestion,
 } from "./conflicting-topics.js";
 import { restoreLog } from "./log-restore.js";
-import { type Plan, planRestore } from "./plan.js";
-import { Progress, throwIfStopped, untilStopped } from "./progress.js";
-import { restoreResult, stateText } from "./report.js";
+import { type Plan, planRestore } from "./plan-restore.js";
+import { Progress, throwIfStopped, untilStopped } from "./topic-progress-tracker.js";
+import { restoreResult, stateText } from "./format-restore-summary.js";
 import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
 import { isGrowing, newTopic, planTopicSpecs, type TopicSpec } from "./topic-specs.js";
-import { addPartitions, configure, createTopic, deleteTopic } from "./topics.js";
+import { addPartitions, configure, createTopic, deleteTopic } from "./topic-admin-requests.js";
 
 interface Job {
   readonly side: ClusterClient;

@@ -11,7 +11,7 @@ import { type Batch, loadChunk } from "../data-file.js";
 import { type Chunk, type Header, type Manifest, settingOf, type StoredLog, type StoredTopic } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import type { Cut } from "./committed-batches.js";
-import { epochOfMark, lastEpochOf, markOfBackup } from "./origin-marks.js";
+import { epochOfMark, lastEpochOf, markOfBackup } from "./batch-origin-marks.js";
 import { KEYS_MAX, mayMissTombstone, missedCommit, type Seam, staleKeys } from "./missed-commits-and-tombstones.js";
 import { type Older, olderRecords, type Tail, tailOf } from "./read-target-log.js";
 

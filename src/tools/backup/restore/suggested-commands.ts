@@ -3,10 +3,10 @@
  * reach a different cluster.
  */
 import { commandOn } from "../../common/suggested-commands.js";
-import { quoted } from "../../../platform/format/shell.js";
+import { quoted } from "../../../platform/format/shell-quoting.js";
 import { timeText } from "../../../platform/format/times.js";
 import type { Store } from "../store/store.js";
-import type { CommandFormatter } from "../../../client/cluster/fault-text.js";
+import type { CommandFormatter } from "../../../client/cluster/connection-error-messages.js";
 import type { Placed, Places, RestoreOptions } from "./types.js";
 
 /** @returns the flag and its value, or an empty list if there is no value */

@@ -1,14 +1,14 @@
 /** Chooses the replication factor and settings of restored topics, and has the cluster validate them. */
 import { counted } from "../../../platform/base/plurals.js";
-import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { topicSettings } from "../cluster-state.js";
+import { topicSettings } from "../read-cluster-metadata.js";
 import { alterTopic, restoreAgain } from "./suggested-commands.js";
 import type { Placed, TopicPlan } from "./types.js";
-import type { Plan } from "./plan.js";
-import { settingsOf, type TopicSettings } from "./settings.js";
-import { addPartitions, checkTopic, defaultsOf } from "./topics.js";
+import type { Plan } from "./plan-restore.js";
+import { settingsOf, type TopicSettings } from "./restored-topic-settings.js";
+import { addPartitions, checkTopic, defaultsOf } from "./topic-admin-requests.js";
 
 export type TopicSpec = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
 

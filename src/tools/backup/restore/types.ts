@@ -1,11 +1,11 @@
 /** The options of a restore, and its plan for each topic. */
 import type { Cut } from "./committed-batches.js";
 import type { Older, Tail } from "./read-target-log.js";
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Ask } from "../../common/prompts-and-progress.js";
-import type { SchemaConsent } from "../../common/schema-loss.js";
+import type { SchemaConsent } from "../../common/schemas-topic-deletion-guard.js";
 import type { StoredTopic } from "../manifest.js";
-import type { WantedParts } from "../parts.js";
+import type { WantedParts } from "../include-exclude-options.js";
 
 /** The command-line arguments that identify the store and the cluster. */
 export interface Places {
@@ -63,7 +63,7 @@ export interface TopicPlan {
   readonly cuts: readonly PlannedCut[];
   /** Whether --until excludes all of the topic's backed-up records. */
   readonly isEmptied: boolean;
-  /** The origin mark that identifies this backup and time. See origin-marks.ts. */
+  /** The origin mark that identifies this backup and time. See batch-origin-marks.ts. */
   readonly origin: number;
   /**
    * - fill: the topic exists and is empty

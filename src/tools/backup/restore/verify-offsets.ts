@@ -1,5 +1,5 @@
 /** Verifies a restore by comparing each partition's start and end offsets with the backup. */
-import type { Extent } from "../../copy/requests.js";
+import type { Extent } from "../../copy/fetch-and-append-requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { TopicGone } from "../../../client/cluster/errors.js";

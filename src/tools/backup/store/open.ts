@@ -1,7 +1,7 @@
 /** Opens the store that a command line names. */
-import { absolutePath, environment, homePath } from "../../../platform/host/process/process.js";
+import { absolutePath, environment, homePath } from "../../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { DirectoryStore } from "./directory.js";
+import { DirectoryStore } from "./local-directory-store.js";
 import type { StoreOptions } from "./options.js";
 import type { Store } from "./store.js";
 
@@ -18,7 +18,7 @@ export async function openStore(
   note: (text: string) => void = () => undefined,
 ): Promise<Store> {
   if (/^\s*s3:\/\//i.test(location)) {
-    const { openBucket } = await import("./s3/bucket.js");
+    const { openBucket } = await import("./s3/bucket-store.js");
     return openBucket(location, options, environment(), { note });
   }
   // A mistyped URL must not create a directory named `s3:` in a short-lived container. A single letter is a Windows

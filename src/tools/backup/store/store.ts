@@ -1,8 +1,8 @@
 /**
  * The interface of a backup store: objects with keys, in a directory or an S3 bucket.
  *
- *   openStore (open.ts) ──▶ directory.ts ──▶ platform/host/disk/private-directory.ts
- *                      └──▶ s3/bucket.ts ──▶ platform/host/http/client.ts
+ *   openStore (open.ts) ──▶ local-directory-store.ts ──▶ platform/host/disk/owner-only-directory.ts
+ *                      └──▶ s3/bucket-store.ts ──▶ platform/host/http/client.ts
  *
  * A key consists of names joined by `/`, none of which is empty, `.` or `..`. No key may be the parent directory of
  * another, like `a` and `a/b`. Calls may run concurrently. A store retries transient failures itself, so a StoreError

@@ -1,10 +1,11 @@
 /**
  * Types for the desired registry state, as declared in a cluster file or passed to `kontiki schemas`.
  *
- *     read.ts ─▶ SchemaEntry ─▶ files.ts, imports.ts ─▶ WantedSubject ─▶ plan.ts ─▶ SubjectPlan ─▶ register.ts
+ *     parse-schemas-section.ts ─▶ SchemaEntry ─▶ load-schema-files.ts, imports.ts ─▶ WantedSubject ─▶
+ *     plan-registrations.ts ─▶ SubjectPlan ─▶ register.ts
  */
 import type { Level } from "../../../protocol/schemas/compatibility-levels.js";
-import type { SchemaType } from "../../../protocol/schemas/format.js";
+import type { SchemaType } from "../../../protocol/schemas/schema-format-interface.js";
 
 export interface WantedReference {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** Extracts the imports from a schema's text without fully parsing the schema. */
-import { SchemaError, type SchemaType } from "../../../protocol/schemas/format.js";
+import { SchemaError, type SchemaType } from "../../../protocol/schemas/schema-format-interface.js";
 import { isJsonArray, isJsonObject, type Json, parseJson, printJson } from "../../../protocol/schemas/lossless-json.js";
 
 const AVRO_PRIMITIVES = /^(null|boolean|int|long|float|double|bytes|string)$/;

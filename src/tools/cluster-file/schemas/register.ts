@@ -3,7 +3,7 @@ import { UserError } from "../../../client/cluster/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
 import type { RegisteredSchema } from "../../../client/schemas/responses.js";
 import { assert } from "../../../platform/base/assert.js";
-import { asRegistered, type SubjectPlan } from "./plan.js";
+import { asRegistered, type SubjectPlan } from "./plan-registrations.js";
 
 /** All methods propagate the errors of `RegistryClient`. */
 export class Registrar {

@@ -2,8 +2,12 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import { type Acl, ANY, ANY_USER, resourceText } from "../../../protocol/security/acl/acl.js";
 import { AclIndex } from "../../../protocol/security/acl/acl-index.js";
-import { CLUSTER, type Operation, type ResourceType } from "../../../protocol/security/acl/operation.js";
-import { isLoopback } from "../../../node/addresses.js";
+import {
+  CLUSTER,
+  type Operation,
+  type ResourceType,
+} from "../../../protocol/security/acl/operation-and-resource-codes.js";
+import { isLoopback } from "../../../node/parse-addresses.js";
 import { resourceWords } from "../../access/acls.js";
 
 export interface AclChange {

@@ -1,21 +1,21 @@
 /** The console's ACL list and ACL changes. A form is converted to `kontiki acls` options, and from those to ACLs. */
 import { counted } from "../../../platform/base/plurals.js";
 import type { AclRow, AclsView, AddAcls, RemoveAcls } from "../../../protocol/reports/users-acls-quotas.js";
-import type { Applied, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { type Acl, ANY, ANY_USER, matches } from "../../../protocol/security/acl/acl.js";
-import { CLUSTER, OPERATIONS } from "../../../protocol/security/acl/operation.js";
+import { CLUSTER, OPERATIONS } from "../../../protocol/security/acl/operation-and-resource-codes.js";
 import { readSuperUsers } from "../../../protocol/security/principal.js";
-import { plainAddress } from "../../../protocol/security/quotas/address.js";
+import { plainAddress } from "../../../protocol/security/quotas/normalize-ip-address.js";
 import { describeAcls } from "../../../client/admin/acls.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { addAcls, byLine, deleteAcls, orderOf, resourceWords, rulesThatMatch } from "../../access/acls.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../access/acl-options.js";
-import { readBrokerSettings } from "../../cluster/broker-config.js";
-import { oneOf } from "../../common/input-values.js";
+import { readBrokerSettings } from "../../cluster/broker-config-command.js";
+import { oneOf } from "../../common/parse-option-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { matcher } from "../paging.js";
 import { type AclChange, aclWarnings } from "./acl-warnings.js";
 import { ACCESS_RIGHTS, checkMayChange, restricted } from "./cluster-permissions.js";

@@ -1,21 +1,21 @@
 /** The console's view for listing and changing broker settings. It neither shows nor accepts secrets. */
-import { valueWithAmount } from "../../../platform/format/amounts.js";
+import { valueWithAmount } from "../../../platform/format/setting-values-with-units.js";
 import { named } from "../../../platform/format/lists.js";
 import type {
   BrokerSettingRow,
   BrokerSettingsView,
   ConfigureBrokers,
 } from "../../../protocol/reports/users-acls-quotas.js";
-import type { Applied, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { HIDDEN, scrubbed } from "../../bundle/secrets.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import { HIDDEN, scrubbed } from "../../bundle/redact-secrets.js";
 import { alterBrokers, type BrokerChange, planBrokerChange } from "../../cluster/broker-alter.js";
-import { readBrokerSettings, sourceText } from "../../cluster/broker-config.js";
-import { INT32_MAX, wholeNumber } from "../../common/input-values.js";
+import { readBrokerSettings, sourceText } from "../../cluster/broker-config-command.js";
+import { INT32_MAX, wholeNumber } from "../../common/parse-option-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows, sentence } from "../changes/preview.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { checkMayChange, CONFIG_RIGHTS, restricted } from "./cluster-permissions.js";
 
 /** Matches the settings that control which clients can connect. */

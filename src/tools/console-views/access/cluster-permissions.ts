@@ -2,13 +2,13 @@
  * Helpers for views and changes that require a cluster permission. Permissions are checked first, so opening a view
  * does not cause denied requests in the broker logs.
  */
-import { addressText } from "../../../platform/world/address.js";
+import { addressText } from "../../../platform/world/host-port-format.js";
 import type { Restricted } from "../../../protocol/reports/users-acls-quotas.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { aimedAt } from "../../common/suggested-commands.js";
-import { denial } from "../forms.js";
+import { denial } from "../form-parsing-helpers.js";
 import { pageOf } from "../paging.js";
 
 type ClusterRight = Parameters<KafkaClient["may"]>[0];

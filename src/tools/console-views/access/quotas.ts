@@ -1,14 +1,14 @@
 /** The console's view for listing and changing quotas. */
 import type { QuotaRow, Restricted, SetQuotas } from "../../../protocol/reports/users-acls-quotas.js";
-import type { Applied, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import type { Quota, QuotaEntity } from "../../../client/admin/quotas.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { NONE, QUOTA_NAMES, type QuotaName, QUOTAS, quotaValues } from "../../access/quota-kinds.js";
 import { alterQuotas, deleteQuotas, ENTITY_TYPES, entityText, quotaOf, quotasOf } from "../../access/quotas.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { matcher } from "../paging.js";
 import { checkMayChange, CONFIG_RIGHTS, restricted } from "./cluster-permissions.js";
 

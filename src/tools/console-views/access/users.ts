@@ -2,17 +2,17 @@
  * The console's view for listing and changing users. Passwords never appear in a preview, plan or suggested command.
  */
 import type { Restricted, SetPassword, UserRow } from "../../../protocol/reports/users-acls-quotas.js";
-import type { Applied, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { ITERATIONS } from "../../../protocol/security/scram.js";
 import { describeUserScramCredentials } from "../../../client/admin/users.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { checkedPassword } from "../../access/password.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import { checkedPassword } from "../../access/validate-password.js";
 import { ADMIN_REMAINS, deleteUser, isConfiguredAdmin, passwordMechanisms, setPassword } from "../../access/users.js";
-import { oneOf } from "../../common/input-values.js";
+import { oneOf } from "../../common/parse-option-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { matcher } from "../paging.js";
 import { ACCESS_RIGHTS, checkMayChange, restricted } from "./cluster-permissions.js";
 

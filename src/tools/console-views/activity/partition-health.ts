@@ -2,21 +2,21 @@
  * Computes the health of all partitions, or of one topic's, from the brokers' summaries. It uses the same rules as
  * `kontiki status`.
  */
-import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import type { PartitionHealth } from "../../../protocol/reports/topic-view-types.js";
 import type { LogDir } from "../../../client/admin/log-dirs.js";
-import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity.js";
-import { describeReplication } from "../../../client/admin/replication.js";
+import type { ActivityQuery, TopicSummary } from "../../../client/admin/describe-broker-activity.js";
+import { describeReplication } from "../../../client/admin/describe-replication-progress.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../../client/cluster/concurrent-flat-map.js";
 import { askQuorum, type QuorumStatus } from "../../voters/await-quorum-leader.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-usage.js";
-import { byReason, healthOf } from "../../cluster/health.js";
+import { byReason, healthOf } from "../../cluster/unhealthy-partition-causes.js";
 import { type Layout, readLayout, type TopicLayout } from "../../cluster/partition-layout.js";
-import { readReplication, type Replication } from "../../cluster/replication.js";
-import type { Loaded } from "./cache.js";
+import { readReplication, type Replication } from "../../cluster/replication-status.js";
+import type { Loaded } from "./load-cost-cache.js";
 import type { Census, KnownLayout } from "./view-cache.js";
-import { responseWithin, type BrokerActivities, COSTS, type ViewPoll } from "./view-poll.js";
+import { responseWithin, type BrokerActivities, COSTS, type ViewPoll } from "./per-poll-broker-connections.js";
 
 /** Brokers respond to DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;

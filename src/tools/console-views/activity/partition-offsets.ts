@@ -1,16 +1,16 @@
 /** Offsets and sizes of partitions, from their leaders. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { Flows } from "../../../protocol/reports/common-view-types.js";
-import type { LedLogs } from "../../../client/admin/activity.js";
-import { listKnownOffsets, listOffsets } from "../../../client/admin/offsets.js";
+import type { LedLogs } from "../../../client/admin/describe-broker-activity.js";
+import { listKnownOffsets, listOffsets } from "../../../client/admin/list-offsets.js";
 import { describeTopics } from "../../../client/admin/topics.js";
 import { concurrentFlatMap } from "../../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import type { Loaded } from "./cache.js";
+import type { Loaded } from "./load-cost-cache.js";
 import type { TopicTotals } from "./view-cache.js";
 import { flows } from "./traffic.js";
-import { type BrokerActivities, COSTS, type ViewPoll } from "./view-poll.js";
+import { type BrokerActivities, COSTS, type ViewPoll } from "./per-poll-broker-connections.js";
 
 /** Above this count, the request asks for all topics instead of listing their names. */
 const NAMED_TOPICS_MAX = 1_000;

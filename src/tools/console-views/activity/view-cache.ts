@@ -1,13 +1,13 @@
 /** The per-user state that console views cache between polls. It holds no connections. */
-import type { LagReason } from "../../../protocol/reports/explanation.js";
-import type { GroupRow } from "../../../protocol/reports/groups.js";
+import type { LagReason } from "../../../protocol/reports/diagnosis-types.js";
+import type { GroupRow } from "../../../protocol/reports/group-view-types.js";
 import type { Flows } from "../../../protocol/reports/common-view-types.js";
-import type { Trouble } from "../../../protocol/reports/overview.js";
-import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import type { Trouble } from "../../../protocol/reports/cluster-overview-types.js";
+import type { PartitionHealth } from "../../../protocol/reports/topic-view-types.js";
 import type { Assessment, DiskFindings, SettingFindings } from "../../cluster/diagnosis.js";
 import type { Layout } from "../../cluster/partition-layout.js";
 import { LagSamples } from "../group-lag-history.js";
-import { CostCache } from "./cache.js";
+import { CostCache } from "./load-cost-cache.js";
 
 /** The health of all partitions. */
 export interface Census {

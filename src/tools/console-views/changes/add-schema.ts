@@ -1,21 +1,21 @@
 /**
  * Adds a schema to a subject, as `kontiki schemas add` does. Imports come from subjects, never from the node's files.
  */
-import { quoted } from "../../../platform/format/shell.js";
-import type { AddSchema, Applied, Preview } from "../../../protocol/reports/change-requests.js";
+import { quoted } from "../../../platform/format/shell-quoting.js";
+import type { AddSchema, Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { describeTopic } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
-import { breakProblems, planSchemas } from "../../cluster-file/schemas/plan.js";
+import { breakProblems, planSchemas } from "../../cluster-file/schemas/plan-registrations.js";
 import { Registrar } from "../../cluster-file/schemas/register.js";
 import { TYPE_NAMES, type WantedSubject } from "../../cluster-file/schemas/desired-schemas.js";
-import { schemaReference } from "../../common/subject-values.js";
+import { schemaReference } from "../../common/parse-schema-subjects.js";
 import { similarSubject } from "../../schemas/subjects.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { withClusterRegistry } from "../subjects.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
+import { permittedTopic } from "./check-topic-permissions.js";
 
 export function previewAddSchema(client: KafkaClient, form: AddSchema): Promise<Preview> {
   return withClusterRegistry(client, async (registry) => {

@@ -1,16 +1,21 @@
 /** Changes a setting of a topic, or adds partitions, as `kontiki topics alter` does. */
 import { counted } from "../../../platform/base/plurals.js";
-import { valueWithAmount, withoutUnit } from "../../../platform/format/amounts.js";
-import type { AddPartitions, Applied, ConfigureTopic, Preview } from "../../../protocol/reports/change-requests.js";
+import { valueWithAmount, withoutUnit } from "../../../platform/format/setting-values-with-units.js";
+import type {
+  AddPartitions,
+  Applied,
+  ConfigureTopic,
+  Preview,
+} from "../../../protocol/reports/console-change-forms.js";
 import { describeConfigs } from "../../../client/admin/configs.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { alterAfterAsking } from "../../apply/confirm-topic-change.js";
 import { type AlterOptions, alterTopic } from "../../cluster/topics.js";
-import { INT32_MAX, wholeNumber } from "../../common/input-values.js";
-import { typed } from "../forms.js";
+import { INT32_MAX, wholeNumber } from "../../common/parse-option-values.js";
+import { typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
+import { permittedTopic } from "./check-topic-permissions.js";
 
 export async function previewConfigure(client: KafkaClient, form: ConfigureTopic): Promise<Preview> {
   const { topic, name } = form;

@@ -1,15 +1,15 @@
 /** Creates a topic. For the preview, the controller validates the request and fills in the cluster's defaults. */
 import { counted } from "../../../platform/base/plurals.js";
-import { withoutUnit } from "../../../platform/format/amounts.js";
-import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/change-requests.js";
+import { withoutUnit } from "../../../platform/format/setting-values-with-units.js";
+import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { hasFailed } from "../../../client/admin/results.js";
 import { createTopics } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createTopic } from "../../cluster/topics.js";
-import { INT16_MAX, INT32_MAX, wholeNumber } from "../../common/input-values.js";
-import { typed } from "../forms.js";
+import { INT16_MAX, INT32_MAX, wholeNumber } from "../../common/parse-option-values.js";
+import { typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 const DEFAULT = -1;

@@ -1,20 +1,20 @@
 /** Deletes a group, or its offsets of one topic, as `kontiki groups delete` does. */
 import { counted } from "../../../platform/base/plurals.js";
-import type { Applied, DeleteGroup, DeleteOffsets, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, DeleteGroup, DeleteOffsets, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { describeGroupRights } from "../../../client/admin/groups.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import { withCoordinator } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { byPartition, partitionOf } from "../../../client/cluster/topic-partition.js";
-import { lookUpGroup } from "../../groups/coordinator.js";
+import { lookUpGroup } from "../../groups/read-group-state.js";
 import { deleteGroups } from "../../groups/delete.js";
 import { applyOffsetDeletion, planOffsetDeletion } from "../../groups/delete-offsets.js";
 import { topicChoice } from "../../groups/reset-plan.js";
-import { denial, typed } from "../forms.js";
+import { denial, typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
+import { permittedTopic } from "./check-topic-permissions.js";
 
 const COLUMNS: readonly string[] = ["Topic", "Partition", "Offset"];
 const UNDO_FILE = "offsets.json";

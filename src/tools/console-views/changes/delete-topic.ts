@@ -1,17 +1,17 @@
 /** Deletes a topic, as `kontiki topics delete` does, unless it was recreated after the preview. */
 import { counted } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
-import type { Applied, DeleteTopic, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, DeleteTopic, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { deleteTopics } from "../../../client/admin/topics.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { deleteAfterAsking } from "../../apply/confirm-topic-change.js";
 import { accepted } from "../../cluster/topics.js";
-import { lossText, type TopicLoss } from "../../common/record-loss.js";
-import { schemaLoss as schemaLossOf } from "../../common/schema-loss.js";
-import { offsetsInTopic } from "../../groups/topic-offsets.js";
+import { lossText, type TopicLoss } from "../../common/topic-deletion-record-counts.js";
+import { schemaLoss as schemaLossOf } from "../../common/schemas-topic-deletion-guard.js";
+import { offsetsInTopic } from "../../groups/committed-offsets-for-topic.js";
 import { commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
+import { permittedTopic } from "./check-topic-permissions.js";
 
 export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic): Promise<Preview> {
   const id = await idOf(client, topic);

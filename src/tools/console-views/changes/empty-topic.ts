@@ -4,12 +4,12 @@
  */
 import { counted, thousands } from "../../../platform/base/plurals.js";
 import { numberRanges } from "../../../platform/format/lists.js";
-import type { Applied, EmptyTopic, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, EmptyTopic, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { emptyTopic, planEmptying, schemaLossOfEmptying } from "../../cluster/empty-topic.js";
 import { cutOf, offsetOrTime } from "../../cluster/empty-topic-plan.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import {
   checkPreviewed,
   commandText,
@@ -20,7 +20,7 @@ import {
   SCHEMAS_CONSENT,
   sentence,
 } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
+import { permittedTopic } from "./check-topic-permissions.js";
 
 export async function previewEmpty(client: KafkaClient, form: EmptyTopic): Promise<Preview> {
   const { topic } = form;

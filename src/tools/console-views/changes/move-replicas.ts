@@ -1,16 +1,16 @@
 /** Moves the replicas of a topic, or of one partition, as `kontiki topics move --no-wait` does. */
 import { counted } from "../../../platform/base/plurals.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protocol/reports/change-requests.js";
+import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { accepted } from "../../cluster/topics.js";
-import { byteCount, INT16_MAX, INT32_MAX, nodeIds, wholeNumber } from "../../common/input-values.js";
+import { byteCount, INT16_MAX, INT32_MAX, nodeIds, wholeNumber } from "../../common/parse-option-values.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
 import { reassign, toMove } from "../../reassign/reassign.js";
-import { denial, typed } from "../forms.js";
+import { denial, typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 export async function moveTargets(client: KafkaClient): Promise<readonly MoveTarget[]> {

@@ -1,9 +1,9 @@
 /** Shared helpers for previewing changes in the console. */
 import { createHash } from "node:crypto";
-import type { Preview } from "../../../protocol/reports/change-requests.js";
+import type { Preview } from "../../../protocol/reports/console-change-forms.js";
 import { commandOn } from "../../common/suggested-commands.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import { quoted } from "../../../platform/format/shell.js";
+import { quoted } from "../../../platform/format/shell-quoting.js";
 
 const ROWS_MAX = 200;
 

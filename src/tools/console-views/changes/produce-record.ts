@@ -1,22 +1,22 @@
 /** Writes one record, as `kontiki produce` does. */
 import { counted } from "../../../platform/base/plurals.js";
-import { quoted } from "../../../platform/format/shell.js";
+import { quoted } from "../../../platform/format/shell-quoting.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import type { Applied, Preview, ProduceRecord } from "../../../protocol/reports/change-requests.js";
-import { partitionOfKey } from "../../../protocol/wire/hashes.js";
+import type { Applied, Preview, ProduceRecord } from "../../../protocol/reports/console-change-forms.js";
+import { partitionOfKey } from "../../../protocol/wire/partitioning-hashes.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
-import { topicLimits, violationOf } from "../../../client/producer/limits.js";
+import { topicLimits, violationOf } from "../../../client/producer/topic-limit-checks.js";
 import { writeRecord } from "../../../client/producer/write-record.js";
-import { wholeNumber } from "../../common/input-values.js";
-import { schemaLossByWriting } from "../../common/schema-loss.js";
+import { wholeNumber } from "../../common/parse-option-values.js";
+import { schemaLossByWriting } from "../../common/schemas-topic-deletion-guard.js";
 import { textOrBase64 } from "../../records/consume.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
-import { permittedTopic } from "./topic-permissions.js";
-import { encodedRecord, subjectWarnings } from "./record-schemas.js";
-import type { RecordParts } from "./record-form.js";
+import { permittedTopic } from "./check-topic-permissions.js";
+import { encodedRecord, subjectWarnings } from "./encode-record-with-schemas.js";
+import type { RecordParts } from "./parse-produce-form.js";
 
 export async function previewProduce(client: KafkaClient, form: ProduceRecord): Promise<Preview> {
   const { topic, record, partition, ofKey, isCompacted, limits, encoded, schemaLoss, plan } = await planOf(

@@ -3,15 +3,15 @@
  * reads the preview.
  */
 import { counted, thousands } from "../../../platform/base/plurals.js";
-import type { Applied, Preview, ResetOffsets } from "../../../protocol/reports/change-requests.js";
+import type { Applied, Preview, ResetOffsets } from "../../../protocol/reports/console-change-forms.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { startAt } from "../../common/input-values.js";
-import { lookUpGroup } from "../../groups/coordinator.js";
+import { startAt } from "../../common/parse-option-values.js";
+import { lookUpGroup } from "../../groups/read-group-state.js";
 import { resetGroup, type ResetOptions } from "../../groups/reset.js";
 import { type Change, topicChoice, type Wanted } from "../../groups/reset-plan.js";
-import { typed } from "../forms.js";
+import { typed } from "../form-parsing-helpers.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 const UNDO_FILE = "reset.json";

@@ -1,5 +1,5 @@
 /** A position in a topic. The browser holds it between steps, so the server is stateless. */
-import type { Direction } from "../../../protocol/reports/records.js";
+import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import { UserError, UsageError } from "../../../client/cluster/errors.js";
 
 export interface Place {

@@ -1,11 +1,11 @@
 /** Converts records to plain data for display, truncating large keys, values and headers. */
 import { CODECS } from "../../../protocol/records/batch.js";
-import { RecordCursor } from "../../../protocol/records/record.js";
-import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
-import type { RecordPart } from "../../../protocol/schemas/framing.js";
+import { RecordCursor } from "../../../protocol/records/record-reader.js";
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/record-view-types.js";
+import type { RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { textOrBase64 } from "../../records/consume.js";
-import type { PartitionHit } from "./merge.js";
-import { HEADERS_MAX } from "./search.js";
+import type { PartitionHit } from "./merge-partitions-by-timestamp.js";
+import { HEADERS_MAX } from "./search-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 
 interface Limits {

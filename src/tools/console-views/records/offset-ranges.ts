@@ -2,8 +2,8 @@
 import { counted } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { timeOf } from "../../../platform/format/times.js";
-import type { Direction } from "../../../protocol/reports/records.js";
-import type { StartAt } from "../../common/input-values.js";
+import type { Direction } from "../../../protocol/reports/record-view-types.js";
+import type { StartAt } from "../../common/parse-option-values.js";
 import type { Place } from "./cursor.js";
 import { rankOf } from "./scan-batch.js";
 import type { TopicReader } from "./topic-reader.js";

@@ -6,13 +6,13 @@
  */
 import { AbortedRecords, type AbortedTransaction } from "../../../protocol/records/aborted-records.js";
 import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
-import { CodecError } from "../../../protocol/records/codecs.js";
-import { eachRecord, RecordFault, recordsSection } from "../../../protocol/records/record.js";
-import type { Direction } from "../../../protocol/reports/records.js";
+import { CodecError } from "../../../protocol/records/compression-codecs.js";
+import { eachRecord, RecordFault, recordsSection } from "../../../protocol/records/record-reader.js";
+import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Place } from "./cursor.js";
 import { beyond, type Hit, scanBatch } from "./scan-batch.js";
-import type { Matches } from "./search.js";
+import type { Matches } from "./search-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 
 /** The maximum decompressed size of one batch. */

@@ -5,10 +5,10 @@
  * the previous record's rank. This keeps each partition in offset order even if producers' clocks differ.
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { RecordCursor } from "../../../protocol/records/record.js";
-import type { Direction } from "../../../protocol/reports/records.js";
+import { RecordCursor } from "../../../protocol/records/record-reader.js";
+import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import type { Place } from "./cursor.js";
-import type { Matches } from "./search.js";
+import type { Matches } from "./search-filter.js";
 
 export interface Hit {
   readonly batch: BatchHeader;

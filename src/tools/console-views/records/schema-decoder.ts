@@ -2,20 +2,20 @@
  * Decodes keys and values with their schemas for one search or list, within time and memory limits. If the registry is
  * unavailable or a limit is reached, the raw bytes are still searched and shown.
  */
-import { isPromise } from "../../../platform/base/cross-realm.js";
+import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { within } from "../../../platform/world/promise-timeout.js";
-import type { RecordCursor } from "../../../protocol/records/record.js";
-import type { ShownSchema } from "../../../protocol/reports/records.js";
-import { SchemaError } from "../../../protocol/schemas/format.js";
-import { readFramed, type RecordPart } from "../../../protocol/schemas/framing.js";
+import type { RecordCursor } from "../../../protocol/records/record-reader.js";
+import type { ShownSchema } from "../../../protocol/reports/record-view-types.js";
+import { SchemaError } from "../../../protocol/schemas/schema-format-interface.js";
+import { readFramed, type RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { RegistryClient } from "../../../client/schemas/registry-client.js";
 import type { RegistryTransport } from "../../../client/schemas/transport.js";
 import type { CodecCache } from "../../schemas/codec-cache.js";
 import { type Decoded, RecordDecoder } from "../../schemas/record-decoder.js";
-import { HEADERS_MAX } from "./search.js";
+import { HEADERS_MAX } from "./search-filter.js";
 
 /** Time limits, each measured from the first record that references a schema. */
 export const SCHEMA_TIMES = { pauseMs: 400, registryMs: 3_000, allMs: 4_000 } as const;

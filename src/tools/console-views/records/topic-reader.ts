@@ -7,12 +7,12 @@ import { someNames } from "../../../platform/format/lists.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/offsets.js";
+import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/list-offsets.js";
 import { Retriable, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { permissionFor } from "../../../client/cluster/error-responses.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
-import { denial } from "../forms.js";
+import { denial } from "../form-parsing-helpers.js";
 import type { PartitionResponse } from "./partition-scan.js";
 
 const RESPONSE_MAX_BYTES = 4 << 20;

@@ -7,16 +7,16 @@ import {
   parsePartitionDirName,
   PARTITION_METADATA,
 } from "../../../broker/log/files/file-names.js";
-import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
-import type { KeptType, MetadataImage } from "../../../controller/metadata/image.js";
+import type { ClusterImage } from "../../../controller/metadata/image-implementation.js";
+import type { KeptType, MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { decodeBatch } from "../../../controller/metadata/records.js";
 import { replay } from "../../../controller/metadata/replay.js";
-import { SCHEMA_IDS_ENTRY } from "../../../controller/metadata/schema-ids.js";
+import { SCHEMA_IDS_ENTRY } from "../../../controller/metadata/schema-id-reuse-prevention.js";
 import { SnapshotLoader } from "../../../controller/metadata/snapshot.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
 import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/store-format.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { listLog } from "../logs/kafka-directory.js";
 import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";

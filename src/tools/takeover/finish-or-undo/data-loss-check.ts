@@ -8,26 +8,26 @@
  */
 import { decodeCheckpoint, LOG_STARTS, type OffsetCheckpoint } from "../../../broker/log/directory/checkpoint-file.js";
 import { decodePartitionMetadata, partitionDirName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
-import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { ClusterImage } from "../../../controller/metadata/image-implementation.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { topicSetting, topicSettingValues } from "../../../controller/metadata/topic-settings.js";
-import { nodeId, type Uuid } from "../../../platform/base/ids.js";
+import { nodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { readingOf, type Reading } from "../logs/read-batches.js";
 import { scanDirectory } from "../logs/scan-directory.js";
-import { verifyDirectory } from "../logs/verify-directory.js";
-import { lostRecords } from "../losses.js";
-import { FindingsBuilder } from "../plan/findings.js";
+import { verifyDirectory } from "../logs/verify-skipped-batches.js";
+import { lostRecords } from "../data-loss-acceptance.js";
+import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
 import { lastCheckMs, overdueEnd } from "../plan/predict-retention.js";
 import { hasRecords } from "../plan/match-logs.js";
-import { derivedTopicId } from "../plan/topic-id.js";
+import { derivedTopicId } from "../plan/derive-missing-topic-id.js";
 import { hasRunOn } from "../state-file.js";
-import { imageOf } from "../steps/running-cluster.js";
+import { imageOf } from "../steps/detect-running-kontiki.js";
 import type { LogEnd } from "../plan-files.js";
 import type { LogSurvey } from "../types.js";
-import { compareLog, hasOtherBatch } from "./missing-offsets.js";
-import { METADATA_TIMEOUT_MS, type EndingOptions, type TakenNode } from "./find-record.js";
+import { compareLog, hasOtherBatch } from "./compare-log-with-replica.js";
+import { METADATA_TIMEOUT_MS, type EndingOptions, type TakenNode } from "./lock-takeover-state-file.js";
 
 export async function findDataLoss(world: World, node: TakenNode, options: EndingOptions): Promise<FindingsBuilder> {
   const check = new LogCheck(world, node, options);

@@ -6,17 +6,17 @@
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { isDeleted, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { readSurvivor } from "../../../controller/raft/unsafe-recovery.js";
-import { OUR_DIRECTORY, ourDirectoryIn, type TakenOver } from "../../../node/takeover-record.js";
+import { OUR_DIRECTORY, ourDirectoryIn, type TakenOver } from "../../../node/kafka-migration-marker-file.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { readKafkaOwner } from "../logs/kafka-directory.js";
-import { decideLosses } from "../losses.js";
+import { decideLosses } from "../data-loss-acceptance.js";
 import { writeRecord } from "../state-file.js";
 import { FIRST_TERM } from "../steps/bootstrap-quorum.js";
-import { rejectTakeover, rejectIfAny } from "../steps/rejections.js";
+import { rejectTakeover, rejectIfAny } from "../steps/shared-takeover-errors.js";
 import { findDataLoss } from "./data-loss-check.js";
-import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./find-record.js";
+import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./lock-takeover-state-file.js";
 import { removeFence } from "./undo.js";
 
 export interface Finished {

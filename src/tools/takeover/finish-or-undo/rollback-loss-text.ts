@@ -1,5 +1,5 @@
 /** Describes the data that a rollback to Kafka would lose. */
-import type { KeptType } from "../../../controller/metadata/image.js";
+import type { KeptType } from "../../../controller/metadata/image-interfaces.js";
 import { counted } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { dateTimeText } from "../../../platform/format/times.js";

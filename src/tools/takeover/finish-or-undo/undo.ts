@@ -10,23 +10,28 @@
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { partitionDirName } from "../../../broker/log/files/file-names.js";
-import { ourDirectoryIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/takeover-record.js";
-import { nodeId } from "../../../platform/base/ids.js";
+import {
+  ourDirectoryIn,
+  parseTakenOver,
+  TAKEOVER_FILE,
+  type TakenOver,
+} from "../../../node/kafka-migration-marker-file.js";
+import { nodeId } from "../../../platform/base/branded-id-types.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { readKraft } from "../kraft/read-kraft.js";
 import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
 import { scanDirectory } from "../logs/scan-directory.js";
 import { allDirectories, hasRunOn, readText, writeRecord } from "../state-file.js";
-import { resolveDirectories } from "../settings/directories.js";
-import { rejectTakeover } from "../steps/rejections.js";
-import { imageOf, Lookout } from "../steps/running-cluster.js";
+import { resolveDirectories } from "../settings/resolve-data-directories.js";
+import { rejectTakeover } from "../steps/shared-takeover-errors.js";
+import { imageOf, Lookout } from "../steps/detect-running-kontiki.js";
 import type { LogEnd } from "../plan-files.js";
 import type { DirectorySurvey } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since-takeover.js";
-import { lostStarts, restoreStarts } from "./log-starts.js";
+import { lostStarts, restoreStarts } from "./restore-log-start-offsets.js";
 import { type Loss, lossLines } from "./rollback-loss-text.js";
 import {
   METADATA_TIMEOUT_MS,
@@ -35,7 +40,7 @@ import {
   type Source,
   type TakenNode,
   withNode,
-} from "./find-record.js";
+} from "./lock-takeover-state-file.js";
 
 export interface Undone {
   /** Kafka's directories. Empty if nothing was taken over. */

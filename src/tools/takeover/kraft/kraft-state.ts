@@ -1,6 +1,6 @@
 /** The state that results from replaying Kafka's metadata records, as Kafka's controller does. */
 import { unreachable } from "../../../platform/base/assert.js";
-import type { Uuid } from "../../../platform/base/ids.js";
+import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Change, Fields, KraftRecord } from "./metadata-record.js";
 import { corruptMetadata } from "./errors.js";
 

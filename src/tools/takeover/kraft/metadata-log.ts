@@ -6,12 +6,12 @@
  * gaps, and each epoch begins with a leader change record.
  */
 import { findIntactBatch } from "../../../broker/log/recover/batch-scan.js";
-import { READ_MAX_BYTES } from "../../../broker/log/read/log-reads.js";
+import { READ_MAX_BYTES } from "../../../broker/log/read/pooled-buffer-reads.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { counted } from "../../../platform/base/plurals.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { readRecords } from "../../../protocol/records/record.js";
+import { readRecords } from "../../../protocol/records/record-reader.js";
 import type { KraftState } from "./kraft-state.js";
 import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
 import type { LogEnd, Snapshot } from "./snapshot.js";

@@ -1,10 +1,10 @@
 /**
  * Decodes the records of Kafka's metadata log. A value is three unsigned varints (frame, type, version), then fields.
  */
-import { CONTROL_TYPES } from "../../../protocol/records/control.js";
-import type { RecordView } from "../../../protocol/records/record.js";
+import { CONTROL_TYPES } from "../../../protocol/records/control-records.js";
+import type { RecordView } from "../../../protocol/records/record-reader.js";
 import * as kraft from "../../../protocol/wire/internal/kraft-metadata.js";
-import { type Infer, Reader } from "../../../protocol/wire/schema.js";
+import { type Infer, Reader } from "../../../protocol/wire/message-declaration-dsl.js";
 import { corruptMetadata, unknownRecord, UnreadableMetadata, USE_COPY } from "./errors.js";
 
 const FRAME = 1;

@@ -2,20 +2,20 @@
  * Reads one node's copy of the KRaft metadata of Kafka 3.3 to 4.4. It is read-only, and Kafka may be running.
  *
  *   newest complete snapshot ─▶ subsequent log ─▶ KraftState ─▶ KafkaCluster
- *   snapshot.ts                 metadata-log.ts   kraft-state.ts  describe-state.ts
+ *   snapshot.ts                 metadata-log.ts   kraft-state.ts  convert-replayed-metadata.ts
  *
  * Only the state and one read buffer are held in memory.
  */
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
-import { nodeId } from "../../../platform/base/ids.js";
+import { nodeId } from "../../../platform/base/branded-id-types.js";
 import { type Disk, DiskFault } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
-import { CodecError } from "../../../protocol/records/codec-error.js";
-import { RecordFault } from "../../../protocol/records/record.js";
-import { ProtocolError } from "../../../protocol/wire/schema.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { CodecError } from "../../../protocol/records/compression-error.js";
+import { RecordFault } from "../../../protocol/records/record-reader.js";
+import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
 import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
 import type { KafkaCluster, Rejection, Voter } from "../types.js";
-import { describeState } from "./describe-state.js";
+import { describeState } from "./convert-replayed-metadata.js";
 import { KraftState } from "./kraft-state.js";
 import { type Replayed, replayLog } from "./metadata-log.js";
 import type { KraftVoters } from "./metadata-record.js";

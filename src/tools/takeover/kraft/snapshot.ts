@@ -1,6 +1,6 @@
 /** Reads a KRaft snapshot: batches between a header and a footer. `bootstrap.checkpoint` has the same format. */
 import type { Disk } from "../../../platform/world/disk.js";
-import { eachRecord } from "../../../protocol/records/record.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
 import { KraftState } from "./kraft-state.js";
 import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
 import { visitBatches } from "./read-batches.js";

@@ -10,23 +10,23 @@ import {
   LOG_STARTS,
   RECOVERY_POINTS,
 } from "../../../broker/log/directory/checkpoint-file.js";
-import { BOOT_ID, writeCleanShutdown } from "../../../broker/log/directory/directory-start.js";
+import { BOOT_ID, writeCleanShutdown } from "../../../broker/log/directory/startup-checks.js";
 import { META_PROPERTIES, writeMetaProperties } from "../../../broker/log/directory/meta-properties.js";
 import { CLEAN_SHUTDOWN, partitionDirName, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { syncFile } from "../../../broker/log/files/small-files.js";
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { FIRST_BROKER_EPOCH, TakeoverRejected, type OnProgress, type Rejection, type TakeoverPlan } from "../types.js";
-import { WARNING } from "../warnings.js";
+import { WARNING } from "../warning-marker-phrases.js";
 import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
 import { fingerprintOf } from "./kafka-directory.js";
 import { readingOf } from "./read-batches.js";
-import { changedDirectory } from "./rejections.js";
+import { changedDirectory } from "./blocking-log-errors.js";
 import { diskNeeds, diskSpaceRejections } from "./disk-space.js";
-import { unopenedFile } from "./segment-indexes.js";
+import { unopenedFile } from "./build-segment-indexes.js";
 import { mapConcurrently } from "./map-concurrently.js";
 import type { ScannedDirectory } from "./scan-directory.js";
 import type { FoundLog } from "./scan-log.js";

@@ -10,17 +10,17 @@ import {
 } from "../../../broker/log/files/file-names.js";
 import type { PooledFile } from "../../../broker/log/files/file-pool.js";
 import { writeSmallFile } from "../../../broker/log/files/small-files.js";
-import { encodeMark } from "../../../broker/log/compact/compacted-mark.js";
+import { encodeMark } from "../../../broker/log/compact/compacted-offset-checkpoint.js";
 import { copyRange } from "../../../broker/log/recover/quarantine.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import { FIELD_AT } from "../../../protocol/records/batch.js";
 import type { PlannedMarker, PlannedTopic } from "../types.js";
 import { copyOfIndexes } from "./kafka-indexes.js";
-import type { FoundSegment } from "./log-walk.js";
-import { withMarkerSegment } from "./marker-segment.js";
+import type { FoundSegment } from "./single-pass-batch-scan.js";
+import { withMarkerSegment } from "./build-transaction-marker-segment.js";
 import { readBatches, type Reading } from "./read-batches.js";
 import { mayLink } from "./disk-space.js";
-import { indexFiles, SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
+import { indexFiles, SegmentIndexer, type IndexBytes } from "./build-segment-indexes.js";
 import type { FoundLog } from "./scan-log.js";
 
 export interface Building extends Reading {

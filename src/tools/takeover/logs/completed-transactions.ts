@@ -1,4 +1,7 @@
-/** Collects the markers that a partition of `__transaction_state` claims were written: see plan/missing-markers.ts. */
+/**
+ * Collects the markers that a partition of `__transaction_state` claims were written: see
+ * plan/missing-transaction-markers.ts.
+ */
 import type { TransactionRecord } from "../../../broker/transactions/transaction-records.js";
 import {
   completed,

@@ -1,13 +1,13 @@
 /** Decides which segments are hard-linked, and checks that there is enough disk space for the rest. */
-import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
-import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
+import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/free-space-levels.js";
+import { ENTRY_BYTES } from "../../../broker/log/producers/aborted-transaction-index-format.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { spaceOf, type Disk, type DiskSpace } from "../../../platform/world/disk.js";
 import type { Findings, Rejection } from "../types.js";
-import { WARNING } from "../warnings.js";
-import type { FoundSegment } from "./log-walk.js";
-import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import type { FoundSegment } from "./single-pass-batch-scan.js";
+import { INDEX_INTERVAL_BYTES } from "./build-segment-indexes.js";
 import { mapConcurrently } from "./map-concurrently.js";
 import type { ScannedDirectory } from "./scan-directory.js";
 import type { FoundLog } from "./scan-log.js";

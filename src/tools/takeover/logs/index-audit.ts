@@ -4,7 +4,7 @@
  * batches.
  */
 import type { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
-import type { AbortedTransaction, Marker } from "../../../broker/log/producers/transactions.js";
+import type { AbortedTransaction, Marker } from "../../../broker/log/producers/aborted-transaction-index-format.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 
 interface Claims {

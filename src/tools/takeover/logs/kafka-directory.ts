@@ -10,7 +10,7 @@ import {
 } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
 import { CLEAN_SHUTDOWN, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
-import { nodeId, type NodeId } from "../../../platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import { mapConcurrently } from "./map-concurrently.js";
 

@@ -3,11 +3,11 @@
  * snapshots reflect expired producers and deleted or compacted batches. The log supplies each producer's last five
  * batches.
  */
-import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/derived-files.js";
+import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/snapshot-and-checkpoint-files.js";
 import { readSmallFile } from "../../../broker/log/files/small-files.js";
 import { decodeSnapshot } from "../../../broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../broker/log/producers/producer-state.js";
-import type { AbortedTransaction, Marker } from "../../../broker/log/producers/transactions.js";
+import type { AbortedTransaction, Marker } from "../../../broker/log/producers/aborted-transaction-index-format.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { OpenTransaction } from "../types.js";

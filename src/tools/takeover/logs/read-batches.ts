@@ -1,6 +1,6 @@
 /** Reads the batches of a Kafka segment in large chunks. The file is opened read-only. */
 import { crc32 } from "node:zlib";
-import { readMarker, type Marker } from "../../../broker/log/producers/transactions.js";
+import { readMarker, type Marker } from "../../../broker/log/producers/aborted-transaction-index-format.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import {

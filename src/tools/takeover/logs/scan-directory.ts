@@ -1,7 +1,8 @@
 /**
  * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ scan-log.ts ─▶ build-directory.ts
+ *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ single-pass-batch-scan.ts ─▶ scan-log.ts ─▶
+ *   build-directory.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
@@ -15,15 +16,15 @@ import {
 } from "../../../broker/log/files/file-names.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { DirectorySurvey, OnProgress, Rejection } from "../types.js";
-import { WARNING } from "../warnings.js";
+import { WARNING } from "../warning-marker-phrases.js";
 import { listDirectory, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-directory.js";
-import type { SurveyOptions, Walking } from "./log-walk.js";
+import type { SurveyOptions, Walking } from "./single-pass-batch-scan.js";
 import { readingOf } from "./read-batches.js";
-import { changedDirectory, unreadableCheckpoint, unrecovered } from "./rejections.js";
+import { changedDirectory, unreadableCheckpoint, unrecovered } from "./blocking-log-errors.js";
 import { filesOf } from "./segment-files.js";
-import { unopenedFile } from "./segment-indexes.js";
+import { unopenedFile } from "./build-segment-indexes.js";
 import { mapConcurrently } from "./map-concurrently.js";
 import { scanLog, type FoundLog, type LogPlace } from "./scan-log.js";
 

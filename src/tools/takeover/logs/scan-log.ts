@@ -1,5 +1,5 @@
 /** Scans one partition's directory, and keeps the data that the build needs, so that no batch is read twice. */
-import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
+import type { DerivedFile } from "../../../broker/log/files/snapshot-and-checkpoint-files.js";
 import {
   COMPACTED,
   decodePartitionMetadata,
@@ -13,17 +13,17 @@ import {
 } from "../../../broker/log/files/file-names.js";
 import { readSmallFile } from "../../../broker/log/files/small-files.js";
 import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
-import { NO_UUID, uuid } from "../../../platform/base/ids.js";
+import { NO_UUID, uuid } from "../../../platform/base/branded-id-types.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
-import { initCodecs } from "../../../protocol/records/codecs.js";
+import { initCodecs } from "../../../protocol/records/compression-codecs.js";
 import type { Findings, LogSurvey, Rejection } from "../types.js";
-import { WARNING } from "../warnings.js";
-import { CoordinatorRecords } from "./coordinator-records.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import { CoordinatorRecords } from "./check-coordinator-records.js";
 import { withFirstEpochs } from "./open-transaction-epochs.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-directory.js";
-import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
+import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./single-pass-batch-scan.js";
 import { ProducerReplay } from "./producer-replay.js";
-import { shortLog, unreadableTopicId, unrecovered } from "./rejections.js";
+import { shortLog, unreadableTopicId, unrecovered } from "./blocking-log-errors.js";
 import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {

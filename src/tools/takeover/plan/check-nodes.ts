@@ -1,9 +1,9 @@
 /** Checks that all nodes belong to one cluster, that each has its own directories, and that enough participate. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
 import type { KafkaCluster, NodeSurvey } from "../types.js";
-import type { FindingsBuilder } from "./findings.js";
+import type { FindingsBuilder } from "./error-and-warning-collector.js";
 import { ascending, brokersWithReplicas, hasCopy } from "./choose-metadata.js";
 import { missingNodes } from "./missing-nodes.js";
 

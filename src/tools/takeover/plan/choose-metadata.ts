@@ -1,8 +1,8 @@
 /** Chooses the authoritative copy among the nodes' differing copies of Kafka's metadata. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
 import type { KafkaCluster, NodeSurvey } from "../types.js";
-import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
+import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./error-and-warning-collector.js";
 
 type Holder = NodeSurvey & { readonly cluster: KafkaCluster };
 

@@ -1,8 +1,8 @@
 /** The static settings that the plan compares between Kafka and the node that takes its place. */
 import { TOPIC_SETTINGS } from "../../../controller/metadata/topic-settings.js";
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
-import { exposureOf } from "../../../protocol/security/exposed-controllers.js";
-import { ABOUT_RECORDS } from "../../copy/settings.js";
+import { exposureOf } from "../../../protocol/security/unauthenticated-controller-check.js";
+import { ABOUT_RECORDS } from "../../copy/target-topic-settings.js";
 import type { SettingsSurvey, Values } from "../types.js";
 import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 

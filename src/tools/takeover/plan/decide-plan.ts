@@ -4,20 +4,20 @@
  *   choose metadata copy ─▶ check nodes ─▶ settings ─▶ match logs to topics ─▶ initial ISRs ─▶ retention ─▶ losses
  */
 import { counted } from "../../../platform/base/plurals.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
-import { decideLosses, lossName } from "../losses.js";
+import { decideLosses, lossName } from "../data-loss-acceptance.js";
 import type { KafkaCluster, NodeSurvey, Rejection, TakeoverPlan, TakeoverReport } from "../types.js";
-import { WARNING } from "../warnings.js";
+import { WARNING } from "../warning-marker-phrases.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
-import { FindingsBuilder } from "./findings.js";
+import { FindingsBuilder } from "./error-and-warning-collector.js";
 import { firstRetention } from "./predict-retention.js";
 import { type FoundLog, logsOf, matchLogs } from "./match-logs.js";
 import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./choose-metadata.js";
-import { warnBeforeRestart, withMissingMarkers } from "./missing-markers.js";
-import { PlannedSettings } from "./plan-settings.js";
+import { warnBeforeRestart, withMissingMarkers } from "./missing-transaction-markers.js";
+import { PlannedSettings } from "./initial-configs-and-acls.js";
 import { planTopic } from "./plan-topic.js";
-import { clusterReport } from "./report.js";
+import { clusterReport } from "./build-takeover-report.js";
 
 export interface PlanOptions {
   /** Dead nodes that are excluded with --without. */

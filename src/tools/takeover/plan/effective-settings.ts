@@ -1,7 +1,7 @@
 /** Resolves the effective value of a broker setting, in a given Kafka version or in Kontiki. */
 import { brokerSetting, type BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
-import { normalised } from "../../../controller/metadata/setting-value.js";
-import { withoutUnit } from "../../../platform/format/amounts.js";
+import { normalised } from "../../../controller/metadata/parse-setting-value.js";
+import { withoutUnit } from "../../../platform/format/setting-values-with-units.js";
 import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../types.js";
 import type { TopicSettingName } from "../../../controller/metadata/topic-settings.js";
 

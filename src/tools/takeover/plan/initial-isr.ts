@@ -2,7 +2,7 @@
  * Decides which replicas of a partition may lead first. The others truncate by leader epoch and catch up, as after any
  * election. A replica that Kafka would not elect is never chosen: it can have a later epoch and lack committed records.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { KafkaPartition } from "../types.js";
 import { type FoundLog, hasRecords } from "./match-logs.js";
 

@@ -4,9 +4,9 @@
  * from the start, and a broker that starts with a different disk is no longer eligible to lead.
  */
 import { FEATURE_LEVEL, type MetadataRecord } from "../../../controller/metadata/records.js";
-import { SECURITY_TYPES, type KeptType, type SecurityType } from "../../../controller/metadata/image.js";
-import type { PartitionState } from "../../../controller/metadata/partition-columns.js";
-import { epoch, NO_UUID, nodeId, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import { SECURITY_TYPES, type KeptType, type SecurityType } from "../../../controller/metadata/image-interfaces.js";
+import type { PartitionState } from "../../../controller/metadata/packed-partition-table.js";
+import { epoch, NO_UUID, nodeId, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Random } from "../../../platform/world/random.js";
 import {
   FIRST_BROKER_EPOCH,

@@ -1,11 +1,11 @@
 /** Matches the logs on disk to the topics in the metadata. An unexplained log suggests that the metadata is stale. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
-import { lostRecords } from "../losses.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
+import { lostRecords } from "../data-loss-acceptance.js";
 import type { KafkaCluster, KafkaTopic, LogSurvey, NodeSurvey } from "../types.js";
-import { WARNING } from "../warnings.js";
-import type { FindingsBuilder } from "./findings.js";
-import { derivedTopicId } from "./topic-id.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import { derivedTopicId } from "./derive-missing-topic-id.js";
 
 export interface FoundLog extends LogSurvey {
   readonly nodeId: NodeId;

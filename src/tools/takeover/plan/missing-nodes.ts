@@ -1,4 +1,4 @@
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { NodeSurvey } from "../types.js";
 import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./choose-metadata.js";
 

@@ -1,11 +1,11 @@
 /** Plans a topic's initial state in the new cluster, or reports why the topic cannot be migrated. */
-import { REPLICAS_MAX } from "../../../controller/metadata/partition-columns.js";
+import { REPLICAS_MAX } from "../../../controller/metadata/packed-partition-table.js";
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { named } from "../../../platform/format/lists.js";
 import type { PlannedPartition, PlannedTopic } from "../types.js";
-import { WARNING } from "../warnings.js";
-import { type Cleanup, completeReplicas } from "./complete-replicas.js";
-import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import { type Cleanup, completeReplicas } from "./detect-replica-gaps.js";
+import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./error-and-warning-collector.js";
 import type { FoundTopic } from "./match-logs.js";
 import { type Attendance, type Doubt, chooseInitialIsr } from "./initial-isr.js";
 

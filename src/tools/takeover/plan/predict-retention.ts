@@ -4,13 +4,13 @@
  * their retention.
  */
 import { expiredSegments } from "../../../broker/log/delete/retention.js";
-import { retentionOf } from "../../copy/settings.js";
-import { lostRecords } from "../losses.js";
+import { retentionOf } from "../../copy/target-topic-settings.js";
+import { lostRecords } from "../data-loss-acceptance.js";
 import type { LogSurvey, PlannedTopic, RetentionReport } from "../types.js";
-import type { FindingsBuilder } from "./findings.js";
+import type { FindingsBuilder } from "./error-and-warning-collector.js";
 import type { FoundLog, FoundTopic } from "./match-logs.js";
 import type { Compared } from "./effective-settings.js";
-import type { PlannedSettings } from "./plan-settings.js";
+import type { PlannedSettings } from "./initial-configs-and-acls.js";
 
 /** A segment that expired within this time plus one check interval may have expired after Kafka stopped. */
 const STOPPED_FOR_MS = 3_600_000;

@@ -2,8 +2,8 @@
 import type { ListenerConfig } from "../../../node/config.js";
 import { Settings } from "../../../node/settings.js";
 import type { Findings, Rejection } from "../types.js";
-import { WARNING } from "../warnings.js";
-import type { Given } from "./directories.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import type { Given } from "./resolve-data-directories.js";
 
 /** Kafka's file is not validated, because a Helm chart's version has placeholders for addresses and passwords. */
 export function compareListeners(kafka: Given, listeners: readonly ListenerConfig[]): Findings {

@@ -1,7 +1,7 @@
 /** Kafka ignores unknown names, whereas a node rejects those that look misspelled. A takeover keeps ignoring them. */
 import { isProviderSetting } from "../../../node/config-providers.js";
 import { isSettingName, nearestSetting } from "../../../node/settings.js";
-import type { Given } from "./directories.js";
+import type { Given } from "./resolve-data-directories.js";
 
 /** Confluent's start script leaves these in the file that it generates. */
 const OF_START_SCRIPTS = /^ssl\.(key|keystore|truststore)\.(filename|credentials)$/;

@@ -1,18 +1,18 @@
 /** A dry run tries the ports and the connections to voters that the node will need, while Kafka still runs. */
-import { type Address, readListeners } from "../../../node/addresses.js";
+import { type Address, readListeners } from "../../../node/parse-addresses.js";
 import type { NodeConfig } from "../../../node/config.js";
 import { consoleConfig } from "../../../node/console/config.js";
-import { registryConfig } from "../../../node/schemas/config.js";
-import { hasRegistry } from "../../../node/schemas/setting.js";
-import { principalRules } from "../../../node/security/tls-security.js";
+import { registryConfig } from "../../../node/schemas/registry-listener-config.js";
+import { hasRegistry } from "../../../node/schemas/registry-enabled-check.js";
+import { principalRules } from "../../../node/security/listener-tls-settings.js";
 import { commaList } from "../../../platform/format/lists.js";
-import { subjectOfChain } from "../../../platform/host/tls/subject.js";
-import { addressText } from "../../../platform/world/address.js";
-import { dialOnce } from "../../../platform/world/dial-once.js";
+import { subjectOfChain } from "../../../platform/host/tls/certificate-subject-names.js";
+import { addressText } from "../../../platform/world/host-port-format.js";
+import { dialOnce } from "../../../platform/world/tcp-port-probe.js";
 import { type Network, NetworkFault } from "../../../platform/world/network.js";
-import type { TlsPeer } from "../../../platform/world/tls.js";
+import type { TlsPeer } from "../../../platform/world/tls-option-types.js";
 import { certificateNames } from "../../../protocol/security/principal-mapping.js";
-import { FindingsBuilder } from "../plan/findings.js";
+import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
 import type { Findings, TakeoverSetup, Voter } from "../types.js";
 
 const DIAL_MS = 5_000;

@@ -1,6 +1,6 @@
 /** A plan together with the inputs that it was computed from. Every node stores it before building. */
 import { createHash } from "node:crypto";
-import { uuidFromBytes, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import { uuidFromBytes, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import type { TakeoverPlan, Voter } from "../types.js";
 
 export interface Agreement {

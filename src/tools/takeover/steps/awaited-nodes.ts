@@ -1,5 +1,5 @@
 /** Decides which nodes the coordinator waits for, and adds checks beyond those of `decidePlan`. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { brokersWithReplicas, countingCopy } from "../plan/choose-metadata.js";
 import { missingNodes } from "../plan/missing-nodes.js";
 import type { NodeSurvey, Rejection, Voter } from "../types.js";

@@ -5,17 +5,17 @@
  * Only the coordinator knows the membership, so only it can be elected, and the others receive the metadata as one
  * snapshot. All voters have the cluster id, so none can bootstrap another cluster.
  */
-import { checkImage } from "../../../controller/metadata/check-image.js";
-import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
+import { checkImage } from "../../../controller/metadata/image-invariants.js";
+import { ClusterImage } from "../../../controller/metadata/image-implementation.js";
 import { replay } from "../../../controller/metadata/replay.js";
 import { snapshotBlocks } from "../../../controller/metadata/snapshot.js";
-import { readIdentity, writeIdentity } from "../../../controller/raft/store/identity.js";
+import { readIdentity, writeIdentity } from "../../../controller/raft/store/meta-properties.js";
 import { writeFirstVote } from "../../../controller/raft/store/raft-store.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { makeDirectoryDurably, parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { firstRecords } from "../plan/initial-metadata.js";
 import type { NodeBuilt } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreed-plan.js";

@@ -7,20 +7,20 @@
  * everything again. The plan remains valid while all scan results are unchanged. Until the cluster is bootstrapped, a
  * new plan may replace it.
  */
-import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
-import { Signal } from "../../../platform/world/signal.js";
-import { withSaltSecret } from "../config-entries.js";
+import { Signal } from "../../../platform/world/condition-variable.js";
+import { withSaltSecret } from "../convert-configs-and-acls.js";
 import { decidePlan } from "../plan/decide-plan.js";
 import { TakeoverRejected, type NodeBuilt, type Rejection } from "../types.js";
 import { isDecidedOn, type Agreement } from "./agreed-plan.js";
 import { awaitedNodes, awaitsFirstBroker, emptyBrokers } from "./awaited-nodes.js";
 import { bootstrapQuorum, isBootstrapped } from "./bootstrap-quorum.js";
-import { TakeoverConnection, METHOD, TELL_MS, type Message, type Surveyed } from "./connection.js";
-import type { LocalNode } from "./local-node.js";
+import { TakeoverConnection, METHOD, TELL_MS, type Message, type Surveyed } from "./coordinator-node-protocol.js";
+import type { LocalNode } from "./write-local-directories.js";
 import { takePart } from "./participant.js";
-import { noData, ofNode, rejectionsOf, rejectIfAny } from "./rejections.js";
-import type { Lookout } from "./running-cluster.js";
+import { noData, ofNode, rejectionsOf, rejectIfAny } from "./shared-takeover-errors.js";
+import type { Lookout } from "./detect-running-kontiki.js";
 
 /** Connections beyond this limit are closed immediately. */
 const LINES_MAX = 1_024;

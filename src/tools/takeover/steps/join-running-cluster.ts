@@ -10,15 +10,15 @@
  * because Kafka may have run on it since, and divergent records with one of Kontiki's leader epochs would never be
  * truncated.
  */
-import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Hello } from "../../../controller/raft/wire.js";
 import { stillRunning } from "../detect-running-kafka.js";
 import { writeEnds } from "../plan-files.js";
 import type { Voter } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreed-plan.js";
-import { homeOf, type LocalNode } from "./local-node.js";
-import { rejectTakeover, rejectIfAny, rejectOtherCluster } from "./rejections.js";
-import { imageOf } from "./running-cluster.js";
+import { homeOf, type LocalNode } from "./write-local-directories.js";
+import { rejectTakeover, rejectIfAny, rejectOtherCluster } from "./shared-takeover-errors.js";
+import { imageOf } from "./detect-running-kontiki.js";
 
 const ASK_MS = 2_000;
 

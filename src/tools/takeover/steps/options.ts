@@ -1,11 +1,11 @@
 /** The options and the result of a takeover. */
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { OnProgress, TakeoverReport, Values } from "../types.js";
 
 export interface TakeoverOptions {
   /** Dead nodes to exclude. The coordinator's list applies, and other nodes use theirs only to find the coordinator. */
   readonly without: readonly NodeId[];
-  /** The names of accepted data losses (losses.ts). The lists of all nodes are merged. */
+  /** The names of accepted data losses (data-loss-acceptance.ts). The lists of all nodes are merged. */
   readonly acceptLoss?: readonly string[];
   /** Kontiki's version, which all nodes must share. */
   readonly build: string;

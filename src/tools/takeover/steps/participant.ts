@@ -1,16 +1,17 @@
 /**
- * Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See connection.ts.
+ * Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See
+ * coordinator-node-protocol.ts.
  */
-import type { NodeId } from "../../../platform/base/ids.js";
-import { missingNodesText } from "../../../platform/world/missing-nodes.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { missingNodesText } from "../../../platform/world/unreachable-nodes-message.js";
 import { within } from "../../../platform/world/promise-timeout.js";
-import { lostStarts } from "../finish-or-undo/log-starts.js";
+import { lostStarts } from "../finish-or-undo/restore-log-start-offsets.js";
 import { readEnds } from "../plan-files.js";
 import { TakeoverRejected, type NodeSurvey, type Rejection, type Voter } from "../types.js";
-import { TakeoverConnection, METHOD, TELL_MS, type Greeting, type Message } from "./connection.js";
-import { homeOf, type LocalNode } from "./local-node.js";
-import { rejectionsOf, rejectTakeover, rejectIfAny, rejectOtherCluster } from "./rejections.js";
-import type { Lookout } from "./running-cluster.js";
+import { TakeoverConnection, METHOD, TELL_MS, type Greeting, type Message } from "./coordinator-node-protocol.js";
+import { homeOf, type LocalNode } from "./write-local-directories.js";
+import { rejectionsOf, rejectTakeover, rejectIfAny, rejectOtherCluster } from "./shared-takeover-errors.js";
+import type { Lookout } from "./detect-running-kontiki.js";
 
 const RETRY_MS = 200;
 const GREETING_MAX_MS = 10_000;

@@ -2,19 +2,19 @@
 import { createHash } from "node:crypto";
 import { isKafkas, ownerOf } from "../../../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
-import type { NodeId } from "../../../platform/base/ids.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { commaList, named } from "../../../platform/format/lists.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import { readKraft } from "../kraft/read-kraft.js";
-import { downtimeNote } from "../logs/downtime.js";
-import type { SurveyOptions } from "../logs/log-walk.js";
+import { downtimeNote } from "../logs/estimate-downtime.js";
+import type { SurveyOptions } from "../logs/single-pass-batch-scan.js";
 import { expectedNeeds, spaceFindings } from "../logs/disk-space.js";
 import { rejectionsAcross, scanDirectory, type ScannedDirectory } from "../logs/scan-directory.js";
 import { brokersWithReplicas } from "../plan/choose-metadata.js";
 import { comparedSettings } from "../plan/compared-settings.js";
 import { allDirectories, readRecord, readText } from "../state-file.js";
-import { votersText } from "../settings/new-quorum.js";
+import { votersText } from "../settings/generate-quorum-settings.js";
 import { filesStamp, stillRunning } from "../detect-running-kafka.js";
 import {
   TakeoverRejected,
@@ -26,8 +26,8 @@ import {
 } from "../types.js";
 import { kontikiDirectoryRejections } from "../zookeeper/kontiki-shutdown-check.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
-import { withoutChangedTopics } from "./changed-topics.js";
-import { pack } from "./connection.js";
+import { withoutChangedTopics } from "./dry-run-topic-changes.js";
+import { pack } from "./coordinator-node-protocol.js";
 import type { TakeoverOptions } from "./options.js";
 
 /** The result of inspecting the top level of Kafka's directories. */

@@ -1,13 +1,13 @@
 /** Kafka's dynamic settings, users, quotas and ACLs in ZooKeeper. */
 import type { Acl } from "../../../protocol/security/acl/acl.js";
-import { OPERATION_CODES, RESOURCE_CODES } from "../../../protocol/security/acl/operation.js";
+import { OPERATION_CODES, RESOURCE_CODES } from "../../../protocol/security/acl/operation-and-resource-codes.js";
 import type { NamedEntity } from "../../../protocol/security/quotas/alter-validation.js";
 import { isScram, readCredential } from "../../../protocol/security/scram.js";
-import { ConfigEntriesBuilder } from "../config-entries.js";
+import { ConfigEntriesBuilder } from "../convert-configs-and-acls.js";
 import { SECRET_LOGINS } from "../plan/compared-settings.js";
 import type { ConfigEntry } from "../types.js";
-import { WARNING } from "../warnings.js";
-import { JsonNode, unreadable } from "./json.js";
+import { WARNING } from "../warning-marker-phrases.js";
+import { JsonNode, unreadable } from "./parse-znode-json.js";
 import { childrenOf, type Znode } from "./tree.js";
 
 export const ACL_TREES = { literal: "/kafka-acl", prefixed: "/kafka-acl-extended/prefixed" } as const;

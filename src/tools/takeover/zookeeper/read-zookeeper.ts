@@ -1,16 +1,17 @@
 /**
  * Reads the metadata of a stopped ZooKeeper-mode cluster, without writing to ZooKeeper.
  *
- *   a running server   live-tree.ts   ─┐
- *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, kafka-configs.ts or kontiki-configs.ts
- *   a server's files   stored-tree.ts ─┘
+ *   a running server   read-live-znodes.ts   ─┐
+ *                                      ├─▶ tree.ts ─▶ parse-cluster-metadata.ts: topics.ts, kafka-configs.ts or
+ *                                      kontiki-configs.ts
+ *   a server's files   rebuild-znodes-from-files.ts ─┘
  */
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
-import type { World } from "../../../platform/world/world.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { KafkaCluster, Origin, Values } from "../types.js";
-import { clusterOf, WANTED } from "./cluster.js";
-import { readLiveTree, USE_FILES } from "./live-tree.js";
-import { readStoredTree } from "./stored-tree.js";
+import { clusterOf, WANTED } from "./parse-cluster-metadata.js";
+import { readLiveTree, USE_FILES } from "./read-live-znodes.js";
+import { readStoredTree } from "./rebuild-znodes-from-files.js";
 import { rejectTakeover } from "./tree.js";
 
 const KAFKA_SESSION_MS = 18_000;

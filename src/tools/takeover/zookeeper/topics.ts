@@ -1,8 +1,8 @@
 /** Reads topics and partition states. Kontiki's ZooKeeper mode uses Kafka's znodes, with extra state fields. */
 import { statePath, topicPath, TOPICS } from "../../../controller/zookeeper/coordination/paths.js";
-import { NO_UUID, type NodeId, nodeId, uuid } from "../../../platform/base/ids.js";
+import { NO_UUID, type NodeId, nodeId, uuid } from "../../../platform/base/branded-id-types.js";
 import type { KafkaPartition, KafkaTopic } from "../types.js";
-import { JsonNode, unreadable } from "./json.js";
+import { JsonNode, unreadable } from "./parse-znode-json.js";
 import { childrenOf, find, type Znode } from "./tree.js";
 
 const KNOWN: ReadonlySet<string> = new Set([

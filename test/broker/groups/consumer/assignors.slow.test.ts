@@ -1,11 +1,11 @@
 /** Assignors: every partition has one owner, who wants it; the work is even, and little moves. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Uuid } from "../../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Assignor, AssignorInput } from "../../../../src/broker/groups/consumer/assignors/assignor.js";
 import { range } from "../../../../src/broker/groups/consumer/assignors/range.js";
 import { uniform } from "../../../../src/broker/groups/consumer/assignors/uniform.js";
-import type { Partitions } from "../../../../src/broker/groups/consumer/partitions.js";
+import type { Partitions } from "../../../../src/broker/groups/consumer/partition-sets.js";
 
 type Targets = ReadonlyMap<string, Partitions>;
 

@@ -1,15 +1,15 @@
 /** A coordinator made of the rules alone, whose log is a list, and clients that behave as Kafka's do, over connections that lose and delay. */
 import { expect } from "vitest";
-import { uuid, type Uuid } from "../../../../src/platform/base/ids.js";
-import { replay } from "../../../../src/broker/groups/consumer/change.js";
+import { uuid, type Uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { replay } from "../../../../src/broker/groups/consumer/replayable-state-changes.js";
 import { newConsumerGroup, type ConsumerGroup } from "../../../../src/broker/groups/consumer/group.js";
 import {
   onHeartbeat,
   type HeartbeatResponse,
   type Heartbeat,
 } from "../../../../src/broker/groups/consumer/heartbeat.js";
-import { beginSessions, onWake } from "../../../../src/broker/groups/consumer/membership.js";
-import type { Partitions } from "../../../../src/broker/groups/consumer/partitions.js";
+import { beginSessions, onWake } from "../../../../src/broker/groups/consumer/member-removal-and-timeouts.js";
+import type { Partitions } from "../../../../src/broker/groups/consumer/partition-sets.js";
 import { changeOf, recordOf } from "../../../../src/broker/groups/consumer/records.js";
 import {
   decide,
@@ -17,8 +17,8 @@ import {
   type ConsumerGroupRules,
   type Turn,
 } from "../../../../src/broker/groups/consumer/event-context.js";
-import type { TopicImage } from "../../../../src/controller/metadata/image.js";
-import type { CoordinatorRecord } from "../../../../src/broker/shards/shard.js";
+import type { TopicImage } from "../../../../src/controller/metadata/image-interfaces.js";
+import type { CoordinatorRecord } from "../../../../src/broker/shards/coordinator-state-machine-interfaces.js";
 import { checkConsumerGroup } from "./check.js";
 
 export const RULES: ConsumerGroupRules = {

@@ -1,6 +1,6 @@
 /** Groups of the consumer protocol behind their APIs, over a log whose leaders change: what each member is told, and what the next coordinator knows. */
 import { describe, expect, test } from "vitest";
-import type { Uuid } from "../../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { ConsumerProtocolAssignment } from "../../../../src/protocol/wire/internal/consumer-protocol.js";
 import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import type { ErrorName } from "../../../../src/protocol/wire/errors.js";

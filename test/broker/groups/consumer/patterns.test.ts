@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { resolvePatterns } from "../../../../src/broker/groups/consumer/patterns/resolve.js";
 import { Matcher } from "../../../../src/broker/groups/consumer/patterns/matcher.js";
 import { parsePattern, PatternError } from "../../../../src/broker/groups/consumer/patterns/parse.js";
-import type { TopicImage } from "../../../../src/controller/metadata/image.js";
+import type { TopicImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { SimTime } from "../world.js";
 
 describe("a pattern matches whole names", () => {

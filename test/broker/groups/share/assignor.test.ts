@@ -1,10 +1,10 @@
 /** The assignor "simple", on random groups that change. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Uuid } from "../../../../src/platform/base/ids.js";
-import type { Partitions } from "../../../../src/broker/groups/consumer/partitions.js";
+import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
+import type { Partitions } from "../../../../src/broker/groups/consumer/partition-sets.js";
 import { assignSimple } from "../../../../src/broker/groups/share/assignor.js";
-import { partitionsIn } from "../../../../src/broker/groups/share/state-partitions.js";
+import { partitionsIn } from "../../../../src/broker/groups/share/initialized-partition-tracking.js";
 
 type Targets = ReadonlyMap<string, Partitions>;
 

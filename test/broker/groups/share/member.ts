@@ -1,5 +1,5 @@
 /** Clients of share groups, over the group APIs of a `GroupSim`. */
-import type { Uuid } from "../../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { ErrorName } from "../../../../src/protocol/wire/errors.js";
 import { context, GroupSim, named, TOPIC_IDS } from "../sim.js";
 import { MemoryPersister } from "./memory-persister.js";

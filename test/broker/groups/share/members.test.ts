@@ -1,6 +1,6 @@
 /** Members of share groups. Epochs and errors are those that Apache Kafka 4.3.1 gives for the same requests. */
 import { expect, test } from "vitest";
-import { uuid } from "../../../../src/platform/base/ids.js";
+import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { Consumer, stable } from "../consumer.js";
 import { context, named, TOPIC_IDS } from "../sim.js";
 import { alter, deleteOffsets, describeGroup, keyOf, Member, now, settle, started } from "./member.js";

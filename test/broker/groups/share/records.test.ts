@@ -1,11 +1,11 @@
 /** The log of a share group that Apache Kafka 4.3.1 wrote: a member joins, gets two partitions, and leaves. */
 import { expect, test } from "vitest";
-import { Changes } from "../../../../src/broker/groups/modern/changes.js";
+import { Changes } from "../../../../src/broker/groups/server-assigned/undoable-change-collector.js";
 import { isBlank, newShareGroup } from "../../../../src/broker/groups/share/group.js";
-import { SHARE_KIND } from "../../../../src/broker/groups/share/group-type.js";
+import { SHARE_KIND } from "../../../../src/broker/groups/share/coordinator-plugin.js";
 import { prefixOf } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { readRecords } from "../../../../src/protocol/records/record.js";
+import { readRecords } from "../../../../src/protocol/records/record-reader.js";
 import { goldenFile } from "../../../golden.js";
 
 const log = goldenFile("disk/broker/__consumer_offsets-0/00000000000000000000.log");

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { replay } from "../../../../src/broker/groups/streams/change.js";
+import { replay } from "../../../../src/broker/groups/streams/replayable-state-changes.js";
 import { isBlank, newStreamsGroup, stateOf } from "../../../../src/broker/groups/streams/group.js";
 import { changeOf, recordOf } from "../../../../src/broker/groups/streams/records.js";
 import { prefixOf } from "../../../../src/protocol/wire/internal/version-prefix.js";

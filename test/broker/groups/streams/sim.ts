@@ -1,11 +1,11 @@
 /** Streams groups behind their APIs, over a log whose leaders change, and members that say what a test tells them to. */
-import { uuidFromBytes } from "../../../../src/platform/base/ids.js";
+import { uuidFromBytes } from "../../../../src/platform/base/branded-id-types.js";
 import { streamsGroupHeartbeat } from "../../../../src/broker/server/api/88-streams-group-heartbeat.js";
 import { streamsGroupDescribe } from "../../../../src/broker/server/api/89-streams-group-describe.js";
-import type { Handler } from "../../../../src/broker/server/handler.js";
-import type { BrokerServices } from "../../../../src/broker/server/services.js";
-import { STATUS_CODES } from "../../../../src/broker/groups/streams/status.js";
-import { eachTask, fromTaskIds, keyOf, type TaskIds } from "../../../../src/broker/groups/streams/tasks.js";
+import type { Handler } from "../../../../src/broker/server/api-handler-wrapper.js";
+import type { BrokerServices } from "../../../../src/broker/server/api-handler-dependencies.js";
+import { STATUS_CODES } from "../../../../src/broker/groups/streams/heartbeat-status-codes.js";
+import { eachTask, fromTaskIds, keyOf, type TaskIds } from "../../../../src/broker/groups/streams/task-sets.js";
 import { SHARE_GROUPS_LEVEL } from "../../../../src/controller/metadata/records.js";
 import type { ErrorName } from "../../../../src/protocol/wire/errors.js";
 import {
@@ -16,7 +16,7 @@ import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
 } from "../../../../src/protocol/wire/messages/89-streams-group-describe.js";
-import type { Message } from "../../../../src/protocol/wire/schema.js";
+import type { Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
 import { expectKnownErrors } from "../../server/error-table.js";
 import { requestContext } from "../../server/request-context.js";
 import { GroupSim, named } from "../sim.js";

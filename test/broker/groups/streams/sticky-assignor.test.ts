@@ -9,7 +9,7 @@ import {
   sameTasks,
   type Role,
   type Tasks,
-} from "../../../../src/broker/groups/streams/tasks.js";
+} from "../../../../src/broker/groups/streams/task-sets.js";
 
 type Targets = ReadonlyMap<string, Tasks>;
 

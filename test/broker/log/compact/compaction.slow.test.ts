@@ -1,9 +1,9 @@
 /** Compaction of a log on a disk: what is left, what crashes leave, who reads and cuts meanwhile. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { epoch, offset } from "../../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionLimits, CompactionTools, PassReport } from "../../../../src/broker/log/compact/types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { MemoryDisk } from "../memory-disk.js";
 import { Incarnation, NOW, SETTINGS, drawsFrom, openLog, readAll, synced, turns } from "../world.js";
 import { contentsOf, History, type Written } from "./history.js";

@@ -1,8 +1,8 @@
 /** Followers of a compacted log: what they copy has gaps, and must open again after any crash. */
 import { beforeAll, expect, test } from "vitest";
-import { epoch, offset } from "../../../../src/platform/base/ids.js";
+import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { MemoryDisk } from "../memory-disk.js";
 import { Incarnation, NOW, drawsFrom, openLog, readAll, synced, turns } from "../world.js";
 import { contentsOf, History, type Written } from "./history.js";

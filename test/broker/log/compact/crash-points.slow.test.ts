@@ -1,10 +1,10 @@
 /** A pass that is cut short at any call to the World: by a kill, or by a loss of power after which names of files have come back in any order. */
 import { beforeAll, expect, test } from "vitest";
-import { jobs } from "../../../../src/node/in-process-jobs.js";
-import { epoch, nodeId } from "../../../../src/platform/base/ids.js";
+import { jobs } from "../../../../src/node/simulation-worker-jobs.js";
+import { epoch, nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../../src/broker/log/directory/log-directory.js";
 import type { PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import { drawsFrom, NOW, openLog, readAll } from "../world.js";
 import { contentsOf, History, type Written } from "./history.js";

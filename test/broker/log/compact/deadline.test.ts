@@ -1,8 +1,8 @@
 /** When an idle log is compacted again after a restart. */
 import { expect, test } from "vitest";
 import { CLEANED } from "../../../../src/broker/log/directory/checkpoint-file.js";
-import { epoch } from "../../../../src/platform/base/ids.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
+import { epoch } from "../../../../src/platform/base/branded-id-types.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
 import { MemoryDisk } from "../memory-disk.js";
 import { Incarnation, NOW, openLog, readAll, synced, turns } from "../world.js";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { checkSpace } from "../../../../src/broker/log/compact/cleaned-segment.js";
 import { DiskSpaceMonitor } from "../../../../src/broker/log/directory/disk-space-monitor.js";
-import { DEFAULT_RESERVE } from "../../../../src/broker/log/directory/disk-space.js";
+import { DEFAULT_RESERVE } from "../../../../src/broker/log/directory/free-space-levels.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 
 test("compaction stops for a lack of disk space only if a new measurement confirms it", async () => {

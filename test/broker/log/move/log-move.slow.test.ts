@@ -1,9 +1,9 @@
 /** Moves of a log between disks: while it changes, and when the process or a disk fails at any call. MOVE_SEEDS=100 runs more seeds. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { offset } from "../../../../src/platform/base/ids.js";
-import { fatesOf } from "../../../../src/broker/log/move/finish-moves.js";
+import { offset } from "../../../../src/platform/base/branded-id-types.js";
+import { fatesOf } from "../../../../src/broker/log/move/recover-interrupted-moves.js";
 import type { PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import { contentsOf, History } from "../compact/history.js";
 import { append, drawsFrom, headersOf, NOW, readAll, recordsOf } from "../world.js";

@@ -1,14 +1,14 @@
 /** A process with one log and the disks /a, /b and /c, on a simulated machine. */
-import { jobs } from "../../../../src/node/in-process-jobs.js";
-import { epoch, nodeId } from "../../../../src/platform/base/ids.js";
+import { jobs } from "../../../../src/node/simulation-worker-jobs.js";
+import { epoch, nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import type { MetadataImage } from "../../../../src/controller/metadata/image.js";
+import type { MetadataImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { PartitionTaskQueues } from "../../../../src/broker/replication/partition-task-queues.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
-import { LogMoves } from "../../../../src/broker/replication/log-moves.js";
+import { LogMoves } from "../../../../src/broker/replication/log-directory-move-queue.js";
 import { keyOf, type Replica } from "../../../../src/broker/replication/replica.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
 import type { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import { NOW, openLog, TOPIC_ID } from "../world.js";
 

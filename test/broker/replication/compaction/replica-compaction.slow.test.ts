@@ -1,8 +1,8 @@
 /** When brokers compact which logs, and what they may forget. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { Uuid } from "../../../../src/platform/base/ids.js";
+import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionBacklog } from "../../../../src/broker/log/compact/log-compaction.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
 import { chooseLog } from "../../../../src/broker/replication/compaction/choose-log.js";
 import { IoRate } from "../../../../src/broker/replication/compaction/io-rate.js";
 import { HandCluster } from "../brokers.js";

@@ -1,9 +1,9 @@
 /** One disk of a broker fails, and is repaired or replaced. */
 import { afterEach, expect, test } from "vitest";
-import { nodeId, offset } from "../../../../src/platform/base/ids.js";
+import { nodeId, offset } from "../../../../src/platform/base/branded-id-types.js";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js";
-import { writeList } from "../../../../src/broker/replication/disks/directory-list.js";
+import { writeList } from "../../../../src/broker/replication/disks/persisted-log-directory-list.js";
 import { DiskCluster } from "./stage.js";
 
 let stage: DiskCluster;

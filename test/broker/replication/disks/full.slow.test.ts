@@ -1,6 +1,6 @@
 /** Disks below their reserve: who leads, who is in sync, and what producers get. */
 import { afterEach, expect, test } from "vitest";
-import { nodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskCluster } from "./stage.js";
 
 /** Of 1 GiB the reserve is 51 MiB: internal topics still have room. */

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { NO_UUID, nodeId } from "../../../../src/platform/base/ids.js";
-import type { PartitionImage } from "../../../../src/controller/metadata/image.js";
+import { NO_UUID, nodeId } from "../../../../src/platform/base/branded-id-types.js";
+import type { PartitionImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { isLastCopy, nextStep } from "../../../../src/broker/replication/disks/offline-replicas.js";
 
 const SELF = nodeId(1);

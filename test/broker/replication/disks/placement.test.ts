@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { place, type Candidate } from "../../../../src/broker/replication/disks/directory-slot.js";
+import { place, type Candidate } from "../../../../src/broker/replication/disks/directory-state-and-placement.js";
 
 function spread(count: number, ...disks: readonly Partial<Candidate>[]): readonly number[] {
   const candidates = disks.map((disk) => ({

@@ -4,7 +4,7 @@ import { alterPartitionReassignments } from "../../../../src/client/admin/reassi
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { status } from "../../../../src/tools/cluster/status.js";
 import { explainPartition } from "../../../../src/tools/explain/explain.js";
-import { giveUp } from "../../../../src/tools/give-up/give-up.js";
+import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { DiskCluster } from "./stage.js";
 
 let stage: DiskCluster;

@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { consume } from "../../../../src/tools/records/consume.js";
 import { produce } from "../../../../src/tools/records/produce.js";
-import type { PartitionImage } from "../../../../src/controller/metadata/image.js";
+import type { PartitionImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../../src/controller/metadata/replica-disk-condition.js";
 import type { ReplicaManager } from "../../../../src/broker/replication/replica-manager.js";
 import { LiveCluster } from "../../../node/live-cluster.js";

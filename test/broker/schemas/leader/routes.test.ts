@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
-import type { RegistryAction, Rights } from "../../../../src/broker/schemas/registry.js";
-import { formatOf } from "../../../../src/protocol/schemas/formats.js";
+import type { RegistryAction, Rights } from "../../../../src/broker/schemas/registry-interfaces.js";
+import { formatOf } from "../../../../src/protocol/schemas/schema-format-lookup.js";
 import { RegistryStage } from "./stage.js";
 
 /** A call, its body if it has one, and the answer: an error's code, or what the body holds. */

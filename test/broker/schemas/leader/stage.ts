@@ -1,11 +1,15 @@
 /** A registry's leader on a log in memory, with a clock that the test moves and a schema language of a few lines. */
-import { MemoryBudget } from "../../../../src/platform/world/memory.js";
+import { MemoryBudget } from "../../../../src/platform/world/memory-budget.js";
 import { Slices } from "../../../../src/platform/world/time-slices.js";
 import { createRegistryLeader } from "../../../../src/broker/schemas/leader.js";
-import { schemaJobOf } from "../../../../src/broker/schemas/parsing/job.js";
-import type { RegistryLeader, RegistryLog, Rights } from "../../../../src/broker/schemas/registry.js";
-import type { OwnWorker, World } from "../../../../src/platform/world/world.js";
-import { SchemaError, type SchemaFormat, type SchemaType } from "../../../../src/protocol/schemas/format.js";
+import { schemaJobOf } from "../../../../src/broker/schemas/parsing/parse-compare-worker-job.js";
+import type { RegistryLeader, RegistryLog, Rights } from "../../../../src/broker/schemas/registry-interfaces.js";
+import type { OwnWorker, World } from "../../../../src/platform/world/side-effects-interface.js";
+import {
+  SchemaError,
+  type SchemaFormat,
+  type SchemaType,
+} from "../../../../src/protocol/schemas/schema-format-interface.js";
 
 /**
  * A schema is a list of fields. `a?` is optional, `@a` needs the import `a`, and `A` passes only a lenient parser. A

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
-import { never } from "../../../../src/platform/world/lifetime.js";
+import { never } from "../../../../src/platform/world/halt-guard.js";
 import { RegistryStage } from "./stage.js";
 
 const { callTimeoutMs: answerMs, parseMs, waitingCalls } = REGISTRY_LIMITS;

@@ -1,10 +1,10 @@
 /** Many partitions at once: the rings stay within their limits, and keep the cause. */
 import { expect, test } from "vitest";
 import { merge } from "../../../../src/broker/server/events/merge.js";
-import { select, type EventQuery } from "../../../../src/broker/server/events/select.js";
+import { select, type EventQuery } from "../../../../src/broker/server/events/filter-by-query.js";
 import { eventText, partitionsText } from "../../../../src/tools/events/event-text.js";
-import type { ClusterEvent } from "../../../../src/platform/base/events.js";
-import { EventRing, RING_LIMITS } from "../../../../src/platform/world/event-ring.js";
+import type { ClusterEvent } from "../../../../src/platform/base/cluster-event-types.js";
+import { EventRing, RING_LIMITS } from "../../../../src/platform/world/recent-events-buffer.js";
 
 const ALL: EventQuery = {
   topic: null,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { NO_UUID, uuid } from "../../../../src/platform/base/ids.js";
+import { NO_UUID, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { FetchSessions, NEVER_SENT } from "../../../../src/broker/server/fetch/sessions.js";
-import { MemoryShare } from "../../../../src/platform/world/memory.js";
+import { MemoryShare } from "../../../../src/platform/world/memory-budget.js";
 import type { FetchRequest } from "../../../../src/protocol/wire/messages/01-fetch.js";
 
 const T = uuid("topic00000000000000000");

@@ -1,11 +1,11 @@
 /** What DescribeMetrics lets a client see of a node's metrics. */
 import { expect, test } from "vitest";
 import { Slices } from "../../../../src/platform/world/time-slices.js";
-import { nodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { metricsFor } from "../../../../src/broker/server/metrics/describe-metrics.js";
-import type { Metric } from "../../../../src/broker/server/metrics/node-report.js";
+import type { Metric } from "../../../../src/broker/server/metrics/build-and-metrics-types.js";
 import { errorCode } from "../../../../src/protocol/wire/errors.js";
-import { type Labels, samples } from "../../../../src/platform/world/meter.js";
+import { type Labels, samples } from "../../../../src/platform/world/metrics-interface.js";
 
 const metric = (name: string, ...rows: readonly (readonly [Labels, number])[]): Metric => ({ name, ...samples(rows) });
 

@@ -1,6 +1,6 @@
 /** Who has to wait, and for how long: clients that keep to what they are told, on a clock of the test's own. */
 import { describe, expect, test } from "vitest";
-import { chargePartitions } from "../../../../src/broker/server/quotas/mutations.js";
+import { chargePartitions } from "../../../../src/broker/server/quotas/partition-mutation-quota.js";
 import { NODE, type Principal } from "../../../../src/protocol/security/principal.js";
 import { imageWith as imageOf, quotasWith, requestOf, TestClock, type SetQuota } from "./quota-clients.js";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { ConnectionLimits, type LimitedConnection } from "../../../../src/broker/server/quotas/connection-limits.js";
 import { BROKER_SETTINGS, brokerSetting } from "../../../../src/controller/metadata/broker-settings.js";
-import { invalidReason } from "../../../../src/controller/metadata/setting-value.js";
+import { invalidReason } from "../../../../src/controller/metadata/parse-setting-value.js";
 import { imageWith, TestClock, WINDOW, type SetQuota } from "./quota-clients.js";
 
 const DEFAULTS = new Map(BROKER_SETTINGS.map((one) => [one.name, one.default]));

@@ -2,7 +2,7 @@
 import { ClientQuotas } from "../../../../src/broker/server/quotas/client-quotas.js";
 import type { RequestContext } from "../../../../src/broker/server/request-context.js";
 import { storedEntry } from "../../../../src/broker/server/quotas/stored-quotas.js";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import type { QuotaOwner } from "../../../../src/protocol/security/quotas/alter-validation.js";
 import type { Principal } from "../../../../src/protocol/security/principal.js";

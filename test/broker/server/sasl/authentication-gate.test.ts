@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { AuthenticationCounts } from "../../../../src/broker/server/sasl/authentication-counts.js";
 import { Gate, PROOF_MS } from "../../../../src/broker/server/sasl/authentication-gate.js";
-import { NOTHING, reject, type Exchange } from "../../../../src/protocol/security/sasl/exchange.js";
+import { NOTHING, reject, type Exchange } from "../../../../src/protocol/security/sasl/server-mechanism-interface.js";
 import type { Clock, Timer } from "../../../../src/platform/world/clock.js";
 
 const [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE] = [0, 17, 18, 36];

@@ -1,5 +1,5 @@
 /** One node in this process with a listener for clients in the clear, and one where they have to authenticate. */
-import { startCluster, type Cluster } from "../../../../src/node/cluster.js";
+import { startCluster, type Cluster } from "../../../../src/node/in-process-cluster.js";
 import { freePorts } from "../../../../src/platform/host/network/free-ports.js";
 
 export interface SaslCluster {

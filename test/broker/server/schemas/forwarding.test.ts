@@ -1,8 +1,8 @@
 /** Many callers share the links to the registry's leader, so none of them may hold one up or have it closed. */
 import { expect, test } from "vitest";
 import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
-import { oversized } from "../../../../src/broker/server/schemas/call-registry.js";
-import { purposeOf } from "../../../../src/broker/server/schemas/peer-registry.js";
+import { oversized } from "../../../../src/broker/server/schemas/tunneled-rest-request-handler.js";
+import { purposeOf } from "../../../../src/broker/server/schemas/inter-broker-registry-client.js";
 
 test.each([
   ["GET", "/schemas/ids/1", "schemas"],

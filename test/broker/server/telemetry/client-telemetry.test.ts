@@ -1,18 +1,18 @@
 /** From a subscription in the metadata, through the requests of clients, to the text of /metrics. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { uuidFromBytes, type Uuid } from "../../../../src/platform/base/ids.js";
+import { uuidFromBytes, type Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { ClientTelemetry, INSTANCES_MAX } from "../../../../src/broker/server/telemetry/client-telemetry.js";
 import { BROKER_LIMITS, CLIENT_LIMITS, PushedSeries } from "../../../../src/broker/server/telemetry/pushed-series.js";
 import { wrongMatch, type ClientIdentity } from "../../../../src/broker/server/telemetry/subscriptions.js";
-import type { Coordination } from "../../../../src/controller/coordination/coordination.js";
-import { HostMeter } from "../../../../src/platform/host/metrics/meter.js";
+import type { Coordination } from "../../../../src/controller/coordination/broker-facing-interface.js";
+import { HostMeter } from "../../../../src/platform/host/metrics/scrape-collector.js";
 import { prometheusText } from "../../../../src/platform/host/metrics/prometheus.js";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
-import type { ImageChanges } from "../../../../src/controller/metadata/image.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
+import type { ImageChanges } from "../../../../src/controller/metadata/image-interfaces.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import type { PushTelemetryRequest } from "../../../../src/protocol/wire/messages/72-push-telemetry.js";
-import { codecName, compress, initCodecs } from "../../../../src/protocol/records/codecs.js";
-import type { World } from "../../../../src/platform/world/world.js";
+import { codecName, compress, initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
+import type { World } from "../../../../src/platform/world/side-effects-interface.js";
 import { drawsFrom } from "../../../draws.js";
 import { parseScrape } from "../../../node/metrics/prometheus.js";
 import { otlp, type Written } from "./otlp-writer.js";

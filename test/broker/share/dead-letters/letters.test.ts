@@ -1,11 +1,11 @@
 /** The parts of the writer that need no cluster. */
 import { expect, test } from "vitest";
-import { NO_UUID } from "../../../../src/platform/base/ids.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
-import { readRecords } from "../../../../src/protocol/records/record.js";
+import { NO_UUID } from "../../../../src/platform/base/branded-id-types.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { readRecords } from "../../../../src/protocol/records/record-reader.js";
 import type { DeadRecords } from "../../../../src/broker/share/dead-letters/dead-letters.js";
 import { fillBatch, type SourceReplicas } from "../../../../src/broker/share/dead-letters/fill-batch.js";
-import { LetterBatch } from "../../../../src/broker/share/dead-letters/letter.js";
+import { LetterBatch } from "../../../../src/broker/share/dead-letters/record-builder.js";
 import { LetterMetrics } from "../../../../src/broker/share/dead-letters/letter-metrics.js";
 import { LetterQueue } from "../../../../src/broker/share/dead-letters/letter-queue.js";
 import { scrapeOf } from "../../../node/metrics/prometheus.js";

@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { acknowledge } from "../../../../src/broker/share/in-flight/acknowledge.js";
 import { acquire, heldBy, nextOffset, readEnd, type Demand } from "../../../../src/broker/share/in-flight/acquire.js";
 import type { InFlight, Limits } from "../../../../src/broker/share/in-flight/ranges.js";
-import { endDelay, releaseMember, startLocks } from "../../../../src/broker/share/in-flight/release.js";
+import { endDelay, releaseMember, startLocks } from "../../../../src/broker/share/in-flight/lock-expiry-transitions.js";
 import { changedBatches, fromStored, toStored } from "../../../../src/broker/share/in-flight/stored-state.js";
 import type { StateBatch } from "../../../../src/broker/share/persister.js";
-import { mergeBatches } from "../../../../src/broker/share/state/state-batches.js";
+import { mergeBatches } from "../../../../src/broker/share/state/merge-state-batches.js";
 
 const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100 };
 

@@ -15,15 +15,19 @@ import {
   giveUpExhausted,
   onLettersWritten,
   releaseMember,
-} from "../../../../src/broker/share/in-flight/release.js";
-import { startLocks, takeLetters, undoAcquisition } from "../../../../src/broker/share/in-flight/release.js";
+} from "../../../../src/broker/share/in-flight/lock-expiry-transitions.js";
+import {
+  startLocks,
+  takeLetters,
+  undoAcquisition,
+} from "../../../../src/broker/share/in-flight/lock-expiry-transitions.js";
 import {
   changedBatches,
   fromStored,
   toStored,
   type Stored,
 } from "../../../../src/broker/share/in-flight/stored-state.js";
-import type { RecordState } from "../../../../src/broker/share/inspection.js";
+import type { RecordState } from "../../../../src/broker/share/test-inspection-types.js";
 import type { StateBatch } from "../../../../src/broker/share/persister.js";
 import { drawsFrom, type Draw } from "../../../draws.js";
 

@@ -1,6 +1,6 @@
 /** The persister and the share coordinator together, on three nodes in simulated time. */
 import { afterEach, describe, expect, test } from "vitest";
-import { PERSIST_DEADLINE_MS } from "../../../../src/broker/server/peers/peer-persister.js";
+import { PERSIST_DEADLINE_MS } from "../../../../src/broker/server/peers/share-state-persister.js";
 import { SHARE_STATE_TOPIC } from "../../../../src/controller/metadata/topic-name.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import type { SharePartitionKey, StateWrite } from "../../../../src/broker/share/persister.js";

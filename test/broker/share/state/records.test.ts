@@ -5,9 +5,9 @@ import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { prefixOf, SHARE_STATE_KEYS } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { readRecords } from "../../../../src/protocol/records/record.js";
-import { replayBatch } from "../../../../src/broker/shards/replay.js";
-import type { CoordinatorShard } from "../../../../src/broker/shards/shard.js";
+import { readRecords } from "../../../../src/protocol/records/record-reader.js";
+import { replayBatch } from "../../../../src/broker/shards/replay-coordinator-batch.js";
+import type { CoordinatorShard } from "../../../../src/broker/shards/coordinator-state-machine-interfaces.js";
 import type { Change } from "../../../../src/broker/share/state/state-transitions.js";
 import { StateLoader } from "../../../../src/broker/share/state/state-loader.js";
 import {

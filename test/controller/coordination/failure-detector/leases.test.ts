@@ -1,6 +1,6 @@
 /** Leases by deadline: silence ends them, frozen controllers end nobody's, and nothing ticks meanwhile. */
 import { expect, test } from "vitest";
-import { nodeId, type NodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
 import { Model } from "../model.js";
 import { TestNet } from "../../quorum/world.js";

@@ -1,6 +1,6 @@
 /** Others lead in place of a broker that gives no sign of life, and in place of nobody who is only slow. */
 import { expect, test } from "vitest";
-import { nodeId, type NodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
 import { checkLiveness } from "../../../../src/controller/coordination/failure-detector/broker-liveness.js";
 import { Model } from "../model.js";

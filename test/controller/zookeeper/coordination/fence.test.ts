@@ -1,10 +1,10 @@
 /** A controller that was replaced writes nothing any more, and answers nothing from what it knew. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../../src/platform/base/ids.js";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import { claimControl } from "../../../../src/controller/zookeeper/coordination/election.js";
 import { CONTROLLER, OWN } from "../../../../src/controller/zookeeper/coordination/paths.js";
-import { ZnodeLog } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
+import { ZnodeLog } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
 import { TreeClient } from "../tree-client.js";
 
 async function elected(client: TreeClient, id: number) {

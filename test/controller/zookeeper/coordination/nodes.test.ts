@@ -1,15 +1,15 @@
 /** What a controller writes, its successor reads: any sequence of decisions, whatever was cut off in the middle. */
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../../src/platform/base/ids.js";
-import { resumeInterrupted } from "../../../../src/controller/coordination/decide/brokers.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
+import { resumeInterrupted } from "../../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { START } from "../../../../src/controller/coordination/decide/partition-change.js";
-import { ChangeLog, changesBetween } from "../../../../src/controller/metadata/changes.js";
-import { checkImage } from "../../../../src/controller/metadata/check-image.js";
-import type { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
-import { replicationFactor } from "../../../../src/controller/metadata/image.js";
+import { ChangeLog, changesBetween } from "../../../../src/controller/metadata/image-diff.js";
+import { checkImage } from "../../../../src/controller/metadata/image-invariants.js";
+import type { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
+import { replicationFactor } from "../../../../src/controller/metadata/image-interfaces.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
-import { schemaIdFloor } from "../../../../src/controller/metadata/schema-ids.js";
+import { schemaIdFloor } from "../../../../src/controller/metadata/schema-id-reuse-prevention.js";
 import { loadMetadata } from "../../../../src/controller/zookeeper/coordination/load-metadata.js";
 import {
   brokerPath,
@@ -17,8 +17,11 @@ import {
   PARENT_ZNODES,
   topicPath,
 } from "../../../../src/controller/zookeeper/coordination/paths.js";
-import { create, transactionsOf } from "../../../../src/controller/zookeeper/coordination/transactions.js";
-import type { Fence } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
+import {
+  create,
+  transactionsOf,
+} from "../../../../src/controller/zookeeper/coordination/metadata-diff-to-transactions.js";
+import type { Fence } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
 import type { Change } from "../../../../src/controller/zookeeper/wire/messages.js";
 import { RandomRun } from "../../coordination/random-run.js";
 import { TreeClient } from "../tree-client.js";

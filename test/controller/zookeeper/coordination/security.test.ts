@@ -1,6 +1,6 @@
 /** Rules, users and quotas lie in ZooKeeper like all other metadata, also where an older build has made the cluster. */
 import { afterEach, expect, test } from "vitest";
-import type { SecurityAlteration } from "../../../../src/controller/coordination/admin.js";
+import type { SecurityAlteration } from "../../../../src/controller/coordination/admin-command-types.js";
 import { configParentPath } from "../../../../src/controller/zookeeper/coordination/paths.js";
 import { TestEnsemble } from "./world.js";
 

@@ -1,8 +1,8 @@
 /** Brokers without a data plane, coordinated through ZooKeeper on a server of ours, in simulated time. */
-import { nodeId, uuid, type NodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId, uuid, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { BROKER_SETTINGS } from "../../../../src/controller/metadata/broker-settings.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import type { BrokerSession } from "../../../../src/controller/coordination/broker-session-client.js";
 import {

@@ -1,5 +1,5 @@
 /** The result of an endurance run, and its text. */
-import { table } from "../../../../src/platform/base/table.js";
+import { table } from "../../../../src/platform/base/terminal-table.js";
 import { clock, verdict } from "../report.js";
 import type { Period } from "./plot.js";
 import { isRising, LEAST_TREND_RUN_MS, type Sample, type Trend } from "./trends.js";

@@ -1,8 +1,8 @@
 /** Gives random pairs of schemas to the build and to Judge.java, and compares the answers. Its argument is the class path. */
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { AVRO } from "../../../../dist/protocol/schemas/avro/avro.js";
-import { SchemaError } from "../../../../dist/protocol/schemas/format.js";
+import { AVRO } from "../../../../dist/protocol/schemas/avro/schema-format-adapter.js";
+import { SchemaError } from "../../../../dist/protocol/schemas/schema-format-interface.js";
 import { parseJson, printJson, sortJsonKeys } from "../../../../dist/protocol/schemas/lossless-json.js";
 import { randomOf } from "../share/compare/random.mjs";
 import { pairOf } from "./pairs.mjs";

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { loadavg } from "node:os";
-import { table } from "../../../../dist/platform/base/table.js";
+import { table } from "../../../../dist/platform/base/terminal-table.js";
 import { pause, until } from "../nodes.mjs";
 import { bounds, copy, create, exactlyOnce, kcat, kill, mirror, MIRROR_SETTINGS, run, say, startNodes, total } from "./kit.mjs"; // prettier-ignore
 

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { openBucket } from "../../../../src/tools/backup/store/s3/bucket.js";
+import { openBucket } from "../../../../src/tools/backup/store/s3/bucket-store.js";
 import { bytesOf, digest, keysOf, MIB } from "../../../tools/backup/store/contract.js";
 import { Nodes } from "../nodes.mjs";
 import { every, Proxy } from "./proxy.js";

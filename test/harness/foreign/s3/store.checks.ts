@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Semaphore } from "../../../../src/platform/base/semaphore.js";
 import type { StoreOptions } from "../../../../src/tools/backup/store/options.js";
-import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket.js";
+import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket-store.js";
 import type { Environment } from "../../../../src/tools/backup/store/s3/profile.js";
 import { HttpClient, type HttpRequest } from "../../../../src/platform/host/http/client.js";
 import {

@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import kafkajs from "kafkajs";
-import { table } from "../../../../dist/platform/base/table.js";
+import { table } from "../../../../dist/platform/base/terminal-table.js";
 import { Nodes, until } from "../nodes.mjs";
 import { Site } from "./site.mjs";
 

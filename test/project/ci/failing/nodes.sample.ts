@@ -1,6 +1,6 @@
 /** Fails on purpose, after its nodes and their directories are gone. node-logs.e2e.test.ts runs it. */
 import { test } from "vitest";
-import { startCluster } from "../../../../src/node/cluster.js";
+import { startCluster } from "../../../../src/node/in-process-cluster.js";
 import { startTestCluster } from "../../../../src/testing.js";
 import { ProcessCluster } from "../../../e2e/cluster.js";
 

@@ -10,13 +10,13 @@ import { ShareCoordinator } from "../../../../src/broker/share/state/coordinator
 import { observeQuorum } from "../../../../src/controller/raft/metrics.js";
 import { observeBroker } from "../../../../src/node/metrics/broker-metrics.js";
 import { meterController } from "../../../../src/node/metrics/controller-metrics.js";
-import { observeCertificate } from "../../../../src/node/security/certificate-watch.js";
-import { UntrustedNodes } from "../../../../src/node/security/untrusted-nodes.js";
-import { HostMeter } from "../../../../src/platform/host/metrics/meter.js";
+import { observeCertificate } from "../../../../src/node/security/certificate-validity-monitor.js";
+import { UntrustedNodes } from "../../../../src/node/security/peer-certificate-failure-log.js";
+import { HostMeter } from "../../../../src/platform/host/metrics/scrape-collector.js";
 import { observeProcess, observeThread } from "../../../../src/platform/host/metrics/process-metrics.js";
-import { stallReporter } from "../../../../src/platform/host/process/stall-watch.js";
-import { makeWorld } from "../../../../src/platform/host/world.js";
-import type { Meter, MetricType } from "../../../../src/platform/world/meter.js";
+import { stallReporter } from "../../../../src/platform/host/process/event-loop-stall-monitor.js";
+import { makeWorld } from "../../../../src/platform/host/create-real-world.js";
+import type { Meter, MetricType } from "../../../../src/platform/world/metrics-interface.js";
 import { code, linkTo, page, plain, table } from "./markdown.js";
 import { SECTIONS } from "./metric-sections.js";
 

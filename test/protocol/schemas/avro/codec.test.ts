@@ -1,7 +1,7 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
-import { AVRO } from "../../../../src/protocol/schemas/avro/avro.js";
-import { SchemaError } from "../../../../src/protocol/schemas/format.js";
+import { AVRO } from "../../../../src/protocol/schemas/avro/schema-format-adapter.js";
+import { SchemaError } from "../../../../src/protocol/schemas/schema-format-interface.js";
 import { type Draw, drawsFrom } from "../../../draws.js";
 import { array, doubling, enumOf, field, fixed, map, parse, record } from "./schemas.js";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { AVRO } from "../../../../src/protocol/schemas/avro/avro.js";
+import { AVRO } from "../../../../src/protocol/schemas/avro/schema-format-adapter.js";
 import { PRIMITIVES } from "../../../../src/protocol/schemas/avro/types.js";
 import { array, doubling, enumOf, field, fixed, map, parse, record } from "./schemas.js";
 

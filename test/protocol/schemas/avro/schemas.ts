@@ -1,5 +1,5 @@
 /** Short ways to write Avro schemas in tests. */
-import { AVRO } from "../../../../src/protocol/schemas/avro/avro.js";
+import { AVRO } from "../../../../src/protocol/schemas/avro/schema-format-adapter.js";
 
 export const field = (name: string, type: unknown, more: object = {}) => ({ name, type, ...more });
 export const record = (name: string, fields: readonly unknown[] = [], more: object = {}) => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { AVRO } from "../../../../src/protocol/schemas/avro/avro.js";
-import { SchemaError, type SchemaForm } from "../../../../src/protocol/schemas/format.js";
+import { AVRO } from "../../../../src/protocol/schemas/avro/schema-format-adapter.js";
+import { SchemaError, type SchemaForm } from "../../../../src/protocol/schemas/schema-format-interface.js";
 import { array, doubling, enumOf, field, fixed, parse, record } from "./schemas.js";
 
 const textOf = (schema: unknown) => JSON.stringify(schema);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { SchemaError } from "../../../../src/protocol/schemas/format.js";
+import { SchemaError } from "../../../../src/protocol/schemas/schema-format-interface.js";
 import { JSON_SCHEMA } from "../../../../src/protocol/schemas/json/json-schema.js";
 import { DRAFT_2019, DRAFT_2020, DRAFT_4, DRAFT_6, parse } from "./schemas.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { SCHEMA_LIMITS } from "../../../../src/protocol/schemas/format.js";
-import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/protobuf.js";
+import { SCHEMA_LIMITS } from "../../../../src/protocol/schemas/schema-format-interface.js";
+import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
 import { CORPUS, corpus, parse, proto2, proto3 } from "./schemas.js";
 
 const OTHERS = "message A {} message B {} enum E { E0 = 0; } enum F { F0 = 0; }";

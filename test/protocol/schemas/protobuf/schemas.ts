@@ -1,7 +1,7 @@
 /** What the tests of Protobuf share. */
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/protobuf.js";
+import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
 
 export type Imports = { readonly [name: string]: string };
 

@@ -1,10 +1,10 @@
 /** Reading and printing. That the descriptors are right is judged by `buf`, in test/harness/foreign/buf.sh. */
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
-import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/format.js";
-import { builtInImport, builtInPaths } from "../../../../src/protocol/schemas/protobuf/built-ins.js";
+import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/schema-format-interface.js";
+import { builtInImport, builtInPaths } from "../../../../src/protocol/schemas/protobuf/built-in-imports.js";
 import { MAX_FULL_NAME_LENGTH } from "../../../../src/protocol/schemas/protobuf/link.js";
-import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/protobuf.js";
+import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
 import { drawsFrom } from "../../../draws.js";
 import { CORPUS, corpus, parse, proto2, proto3, type Imports } from "./schemas.js";
 

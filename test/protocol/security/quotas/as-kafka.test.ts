@@ -10,7 +10,7 @@ import {
   readOwner,
   type NamedEntity,
 } from "../../../../src/protocol/security/quotas/alter-validation.js";
-import { readFilter } from "../../../../src/protocol/security/quotas/filter.js";
+import { readFilter } from "../../../../src/protocol/security/quotas/describe-request-filter.js";
 import { Rate, TokenBucket } from "../../../../src/protocol/security/quotas/rate.js";
 
 interface Facts {

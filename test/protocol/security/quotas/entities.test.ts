@@ -1,7 +1,7 @@
 /** Whatever clients do: who keeps to what he is told is no faster than his quota, and not held back for nothing. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { plainAddress } from "../../../../src/protocol/security/quotas/address.js";
+import { plainAddress } from "../../../../src/protocol/security/quotas/normalize-ip-address.js";
 import { entityKey, matchQuota, type QuotaEntity } from "../../../../src/protocol/security/quotas/entities.js";
 import { Rate, TokenBucket } from "../../../../src/protocol/security/quotas/rate.js";
 

@@ -1,10 +1,10 @@
 /** What each mechanism's server side makes of a client's messages, right and wrong ones. */
 import { describe, expect, test } from "vitest";
-import { decoyCredential } from "../../../../src/protocol/security/sasl/users.js";
+import { decoyCredential } from "../../../../src/protocol/security/sasl/credential-lookup.js";
 import { BearerExchange } from "../../../../src/protocol/security/sasl/oauthbearer.js";
 import { PlainExchange } from "../../../../src/protocol/security/sasl/plain.js";
 import { ScramExchange } from "../../../../src/protocol/security/sasl/scram-server.js";
-import type { Step } from "../../../../src/protocol/security/sasl/exchange.js";
+import type { Step } from "../../../../src/protocol/security/sasl/server-mechanism-interface.js";
 import { clientProof, credentialOf, saltPassword } from "../../../../src/protocol/security/scram.js";
 
 /** As people read it. */

@@ -2,8 +2,8 @@
 import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { vi } from "vitest";
 import type { TestCluster } from "../../../../src/testing.js";
-import { Recording } from "../../../../src/testing/kit/history-recording.js";
-import type { Evidence } from "../../../../src/testing/kit/recording-types.js";
+import { Recording } from "../../../../src/testing/kit/client-history-collector.js";
+import type { Evidence } from "../../../../src/testing/kit/recorded-traffic-types.js";
 import { until as pollUntil } from "../../../wait.mjs";
 
 export function kafkaJs({ bootstrap }: TestCluster, clientId: string, retries = 8): Kafka {

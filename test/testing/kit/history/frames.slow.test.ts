@@ -1,12 +1,12 @@
 /** What the clients of npm do not send, as frames made by hand: fetch sessions, topic ids, and many records. */
 import { expect, test } from "vitest";
-import { uuid } from "../../../../src/platform/base/ids.js";
-import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/apis.js";
+import { uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/supported-apis.js";
 import { encodeRequestFrame, encodeResponseFrame } from "../../../../src/protocol/wire/frame.js";
-import type { Input } from "../../../../src/protocol/wire/schema.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
-import type { Evidence, Exchange } from "../../../../src/testing/kit/recording-types.js";
-import { historyOf } from "../../../../src/testing/kit/history/history.js";
+import type { Input } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import type { Evidence, Exchange } from "../../../../src/testing/kit/recorded-traffic-types.js";
+import { historyOf } from "../../../../src/testing/kit/history/build-and-verify.js";
 import { violationsOf } from "./tamper.js";
 
 const topicId = uuid("AAAAAAAAAAAAAAAAAAAAAQ");

@@ -1,11 +1,11 @@
 /** Changes evidence into what a broken cluster would have left. */
-import { messagesOf, type ApiName } from "../../../../src/protocol/wire/apis.js";
+import { messagesOf, type ApiName } from "../../../../src/protocol/wire/supported-apis.js";
 import { decodeRequestHeader, decodeResponse, encodeResponseFrame } from "../../../../src/protocol/wire/frame.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";
-import type { Evidence, PartitionLog } from "../../../../src/testing/kit/recording-types.js";
-import type { CallOf } from "../../../../src/testing/kit/history/calls.js";
-import { verifyHistory } from "../../../../src/testing/kit/history/history.js";
-import type { Violation } from "../../../../src/testing/kit/history/violation.js";
+import type { Evidence, PartitionLog } from "../../../../src/testing/kit/recorded-traffic-types.js";
+import type { CallOf } from "../../../../src/testing/kit/history/decode-recorded-requests.js";
+import { verifyHistory } from "../../../../src/testing/kit/history/build-and-verify.js";
+import type { Violation } from "../../../../src/testing/kit/history/format-invariant-violation.js";
 
 type Mutable<T> = T extends Uint8Array | string ? T : { -readonly [key in keyof T]: Mutable<T[key]> };
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { codeOf, ALLOWED_ERRORS, type TransactionApi } from "../../../../src/broker/server/api/transaction-errors.js";
-import { ourErrors, possibleErrors } from "../../../../src/protocol/wire/api-errors.js";
-import { APIS, type ApiName } from "../../../../src/protocol/wire/apis.js";
+import { ourErrors, possibleErrors } from "../../../../src/protocol/wire/allowed-errors-per-api.js";
+import { APIS, type ApiName } from "../../../../src/protocol/wire/supported-apis.js";
 import { errorCode, errorName } from "../../../../src/protocol/wire/errors.js";
-import type { AnyField, Fields } from "../../../../src/protocol/wire/field.js";
-import { canFilter } from "../../../../src/testing/kit/wire/message-layouts.js";
+import type { AnyField, Fields } from "../../../../src/protocol/wire/field-declaration-dsl.js";
+import { canFilter } from "../../../../src/testing/kit/wire/resource-field-paths.js";
 import { IDS, produce, rig } from "./rig.js";
 
 const versionsOf = ([first, last]: readonly [number, number]) =>

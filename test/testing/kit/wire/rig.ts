@@ -1,6 +1,6 @@
 /** A wire between a client and a broker that are both played by the test, on a clock that it moves. */
-import { uuid } from "../../../../src/platform/base/ids.js";
-import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/apis.js";
+import { uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/supported-apis.js";
 import {
   decodeRequestHeader,
   decodeResponse,
@@ -8,8 +8,8 @@ import {
   encodeResponseFrame,
   FrameSplitter,
 } from "../../../../src/protocol/wire/frame.js";
-import type { Infer, Input } from "../../../../src/protocol/wire/schema.js";
-import { Wire } from "../../../../src/testing/kit/wire/wire.js";
+import type { Infer, Input } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import { Wire } from "../../../../src/testing/kit/wire/fault-injection-proxy.js";
 import type { Clock } from "../../../../src/platform/world/clock.js";
 import type { Connection, ConnectionEnd } from "../../../../src/platform/world/network.js";
 

@@ -1,6 +1,6 @@
 /** Each invariant of metadata, partitions and disks fires on what breaks it, and says nothing on the same story told soundly. */
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId, uuid } from "../../../../src/platform/base/ids.js";
+import { epoch, nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../../src/controller/metadata/records.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
@@ -37,13 +37,13 @@ import {
   replicasLeaveLast,
 } from "../../../../src/testing/simulator/invariants/leadership.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
-import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/ids.js";
+import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/topic-and-producer-ids.js";
 import { producerState, sequencesContiguous } from "../../../../src/testing/simulator/invariants/producers.js";
 import { reportsExplained } from "../../../../src/testing/simulator/invariants/reported-disk-problems.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
-import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan.js";
+import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import type { Hello } from "../../../../src/controller/raft/wire.js";
-import { SimLifetime } from "../../../../src/testing/sim-host/world-lifetime.js";
+import { SimLifetime } from "../../../../src/testing/sim-host/crash-at-nth-call.js";
 import { RunAllowances } from "../../../../src/testing/simulator/workload/data-loss-allowances.js";
 import { batchBytes, data, id, Stage, TOPIC, VOTERS } from "./staging.js";
 

@@ -1,6 +1,6 @@
 /** Each invariant of the quorum fires on what breaks it, and says nothing on the same story told soundly. */
 import { expect, test } from "vitest";
-import { encodeMembership } from "../../../../src/controller/raft/members.js";
+import { encodeMembership } from "../../../../src/controller/raft/membership-codec-and-majority.js";
 import { sealed } from "../../../../src/controller/raft/store/store-format.js";
 import {
   checkQuorum,

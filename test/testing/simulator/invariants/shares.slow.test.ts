@@ -1,10 +1,10 @@
 /** Each invariant of share groups fires on what breaks it, and says nothing on the same story told soundly. */
 import { describe, expect, test } from "vitest";
-import { uuid } from "../../../../src/platform/base/ids.js";
+import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import { shareLock, shareSettled } from "../../../../src/testing/simulator/invariants/share-groups.js";
 import { type Verdict, VERDICTS } from "../../../../src/testing/simulator/oracle/share-history.js";
-import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan.js";
+import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import type { ShareRequest } from "../../../../src/testing/simulator/probes/share-probe.js";
 import { Stage, TOPIC } from "./staging.js";
 

@@ -1,6 +1,6 @@
 /** A decision may be committed long after it was written. It is judged by what the broker wanted when it was written. */
 import { expect, test } from "vitest";
-import { nodeId, uuid } from "../../../../src/platform/base/ids.js";
+import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { encodeBatch } from "../../../../src/controller/metadata/records.js";
 import type { MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { slowKeepsLeaders } from "../../../../src/testing/simulator/invariants/controller.js";

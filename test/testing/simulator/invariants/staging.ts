@@ -1,22 +1,22 @@
 /** A stage for what breaks an invariant: machines whose nodes never start, and hands that put bytes on their disks and wires. */
 import { encodeSegmentHead, encodeRecord, sealed } from "../../../../src/controller/raft/store/store-format.js";
 import type { Message } from "../../../../src/controller/raft/core/messages.js";
-import { encodeMembership } from "../../../../src/controller/raft/members.js";
+import { encodeMembership } from "../../../../src/controller/raft/membership-codec-and-majority.js";
 import type { Membership } from "../../../../src/controller/raft/types.js";
 import { encodeEnvelope, METHOD, type Envelope } from "../../../../src/controller/raft/wire.js";
-import { nodeId, uuid, uuidFromBytes } from "../../../../src/platform/base/ids.js";
+import { nodeId, uuid, uuidFromBytes } from "../../../../src/platform/base/branded-id-types.js";
 import { encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
 import { ERA_MS } from "../../../../src/testing/sim-host/clock.js";
 import { SimCluster } from "../../../../src/testing/simulator/cluster/cluster.js";
-import type { Probes } from "../../../../src/testing/simulator/probes/probes.js";
-import { ProbeObserver } from "../../../../src/testing/simulator/probes/probes.js";
+import type { Probes } from "../../../../src/testing/simulator/probes/dispatch-io-to-probes.js";
+import { ProbeObserver } from "../../../../src/testing/simulator/probes/dispatch-io-to-probes.js";
 import type { Checker, Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
-import type { Plan } from "../../../../src/testing/simulator/plan/plan.js";
+import type { Plan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import type { Run } from "../../../../src/testing/simulator/run-types.js";
-import type { CoveragePoint } from "../../../../src/testing/simulator/coverage/points.js";
+import type { CoveragePoint } from "../../../../src/testing/simulator/coverage/rare-scenario-list.js";
 import { Simulation } from "../../../../src/testing/sim-host/simulation.js";
-import type { SimLifetime } from "../../../../src/testing/sim-host/world-lifetime.js";
+import type { SimLifetime } from "../../../../src/testing/sim-host/crash-at-nth-call.js";
 
 export const id = (n: number) => uuidFromBytes(new Uint8Array(16).fill(n));
 export const TOPIC = id(77);

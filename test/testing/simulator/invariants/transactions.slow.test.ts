@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { TransactionLogValue } from "../../../../src/protocol/wire/internal/transaction-log.js";
 import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
-import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/builder.js";
-import { buildMarker } from "../../../../src/protocol/records/control.js";
+import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/batch-builder.js";
+import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";
 import { compaction } from "../../../../src/testing/simulator/invariants/compaction.js";
 import { markersDecided, stableDecided } from "../../../../src/testing/simulator/invariants/transactions.js";

@@ -1,13 +1,13 @@
 /** Controllers that ZooKeeper has elected, staged: each invariant sees its rule broken, and nothing where it is kept. */
 import { expect, test } from "vitest";
-import { nodeId, uuid } from "../../../../src/platform/base/ids.js";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
-import { Publisher } from "../../../../src/controller/metadata/publisher.js";
+import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
+import { Publisher } from "../../../../src/controller/metadata/stream-to-brokers.js";
 import { encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import { oneControllerFollowed, successorReadsAll } from "../../../../src/testing/simulator/invariants/zookeeper.js";
 import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
-import type { WrittenBatch } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
+import type { WrittenBatch } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
 import { id, Stage, TOPIC } from "./staging.js";
 
 const FOUNDED: readonly MetadataRecord[] = [

@@ -1,12 +1,12 @@
 /** Nodes in different regions, 100 and 200 ms for a round trip between them: they do all that near ones do, and nobody loses an election or a lease without a fault. */
 import { expect } from "vitest";
-import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../../src/protocol/wire/messages/19-create-topics.js";
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
 } from "../../../../src/protocol/wire/messages/45-alter-partition-reassignments.js";
-import { unhealthyReason } from "../../../../src/testing/simulator/health.js";
+import { unhealthyReason } from "../../../../src/testing/simulator/cluster-health-checks.js";
 import { createRules, setQuotas, sound } from "../../../broker/server/bulk-requests.js";
 import { withClient } from "./stage/commands.js";
 import { scenario } from "./stage/scenario.js";

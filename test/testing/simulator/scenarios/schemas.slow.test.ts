@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { messagesOf } from "../../../../src/protocol/wire/apis.js";
+import { messagesOf } from "../../../../src/protocol/wire/supported-apis.js";
 import { errorCode } from "../../../../src/protocol/wire/errors.js";
-import { PARTS } from "../../../../src/testing/simulator/default-run-parts.js";
-import { readPlan } from "../../../../src/testing/simulator/plan/read.js";
+import { PARTS } from "../../../../src/testing/simulator/default-workload-and-invariants.js";
+import { readPlan } from "../../../../src/testing/simulator/plan/read-saved-plan.js";
 import { runPlan } from "../../../../src/testing/simulator/run-plan.js";
 import { scenario } from "./stage/scenario.js";
 import { avro, SCHEMAS, schemas } from "./stage/schemas.js";

@@ -1,6 +1,6 @@
 /** Brokers that ZooKeeper coordinates: controllers that are dead, frozen, cut off or late, sessions that expire, and an ensemble that falters. */
 import { describe, expect } from "vitest";
-import { electedControllers } from "../../../../src/testing/simulator/active-controller.js";
+import { electedControllers } from "../../../../src/testing/simulator/find-active-controller.js";
 import { connectZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import { scenario } from "./stage/scenario.js";
 import type { Stage } from "./stage/stage.js";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import { openBucket } from "../../../../src/tools/backup/store/s3/bucket.js";
+import { openBucket } from "../../../../src/tools/backup/store/s3/bucket-store.js";
 
 interface Stored {
   readonly body: Buffer;

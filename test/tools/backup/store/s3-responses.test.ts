@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket.js";
+import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket-store.js";
 import { ATTEMPTS } from "../../../../src/tools/backup/store/s3/client.js";
 import type { Environment } from "../../../../src/tools/backup/store/s3/profile.js";
 import { Authority } from "../../../protocol/security/certificates.js";

@@ -1,9 +1,9 @@
 /** The reader against made-up metadata: what the recorded folders do not have. */
 import { expect, test, vi } from "vitest";
-import { uuid } from "../../../../src/platform/base/ids.js";
+import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import * as kraft from "../../../../src/protocol/wire/internal/kraft-metadata.js";
-import { withSaltSecret } from "../../../../src/tools/takeover/config-entries.js";
+import { withSaltSecret } from "../../../../src/tools/takeover/convert-configs-and-acls.js";
 import { readKraft } from "../../../../src/tools/takeover/kraft/read-kraft.js";
 import { type Batch, batches, checkpoint, diskOf, type Files, read, record, segment, snapshot } from "./folders.js";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
 import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
-import { downtimeNote } from "../../../../src/tools/takeover/logs/downtime.js";
+import { downtimeNote } from "../../../../src/tools/takeover/logs/estimate-downtime.js";
 import { checkSpace, expectedNeeds, diskSpaceRejections } from "../../../../src/tools/takeover/logs/disk-space.js";
 import { readAll } from "../../../broker/log/world.js";
 import { batchAt, batches, checkpoint, DIRECTORY_ID, KAFKA, logName, OURS, Stage, stoppedAt } from "./stage.js";

@@ -2,12 +2,12 @@
 import { LeaderEpochCache } from "../../../../src/broker/log/leader-epoch-cache.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
-import { encodeAborted, readMarker } from "../../../../src/broker/log/producers/transactions.js";
+import { encodeAborted, readMarker } from "../../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import { OffsetIndex } from "../../../../src/broker/log/read/offset-index.js";
 import { TimeIndex } from "../../../../src/broker/log/read/time-index.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/builder.js";
-import { buildMarker } from "../../../../src/protocol/records/control.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { NOW } from "../../../broker/log/world.js";
 import { logName, stoppedAt, type Files } from "./stage.js";
 

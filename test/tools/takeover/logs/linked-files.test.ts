@@ -1,7 +1,7 @@
 /** Whatever a node does with a log that it has taken over, Kafka's files keep their bytes and their times. */
 import { expect, test } from "vitest";
 import type { PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { offset } from "../../../../src/platform/base/ids.js";
+import { offset } from "../../../../src/platform/base/branded-id-types.js";
 import { append, headersOf, readAll } from "../../../broker/log/world.js";
 import { batches, checkpoint, flipped, logName, OURS, Stage, stoppedAt, type Files } from "./stage.js";
 

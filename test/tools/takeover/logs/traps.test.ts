@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
 import { readSmallFile } from "../../../../src/broker/log/files/small-files.js";
 import { OffsetIndex } from "../../../../src/broker/log/read/offset-index.js";
-import { offset } from "../../../../src/platform/base/ids.js";
+import { offset } from "../../../../src/platform/base/branded-id-types.js";
 import { FIRST_BROKER_EPOCH } from "../../../../src/tools/takeover/types.js";
 import { headersOf, readAll } from "../../../broker/log/world.js";
 import { batchAt, batches, checkpoint, DIRECTORY_ID, flipped, logName, OURS, Stage, stoppedAt } from "./stage.js";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { missingNodes } from "../../../../src/tools/takeover/plan/missing-nodes.js";
-import { reportLines } from "../../../../src/tools/takeover/plan/report.js";
-import { derivedTopicId } from "../../../../src/tools/takeover/plan/topic-id.js";
+import { reportLines } from "../../../../src/tools/takeover/plan/build-takeover-report.js";
+import { derivedTopicId } from "../../../../src/tools/takeover/plan/derive-missing-topic-id.js";
 import type { KafkaPartition, LogSurvey } from "../../../../src/tools/takeover/types.js";
 import {
   addresses,

@@ -1,16 +1,16 @@
 /** The first image under the real decisions of a controller, for seeded clusters and any order in which brokers come. */
 import { expect, test } from "vitest";
-import { decideUnregister } from "../../../../src/controller/coordination/decide/brokers.js";
+import { decideUnregister } from "../../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideConfigs } from "../../../../src/controller/coordination/decide/configs.js";
 import { rebalanceRecords } from "../../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../../src/controller/coordination/decide/isr.js";
 import { decideProducerIds } from "../../../../src/controller/coordination/decide/producer-ids.js";
-import { checkImage } from "../../../../src/controller/metadata/check-image.js";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
-import type { PartitionImage } from "../../../../src/controller/metadata/image.js";
+import { checkImage } from "../../../../src/controller/metadata/image-invariants.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
+import type { PartitionImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
 import { conditionOf, isConditionId } from "../../../../src/controller/metadata/replica-disk-condition.js";
-import type { NodeId } from "../../../../src/platform/base/ids.js";
+import type { NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { firstRecords } from "../../../../src/tools/takeover/plan/initial-metadata.js";
 import { FIRST_BROKER_EPOCH, type PlannedPartition, type TakeoverPlan } from "../../../../src/tools/takeover/types.js";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { isWarning } from "../../../../src/cli/takeover/messages.js";
 import { checkSpace } from "../../../../src/tools/takeover/logs/disk-space.js";
-import { decideLosses, lostRecords } from "../../../../src/tools/takeover/losses.js";
+import { decideLosses, lostRecords } from "../../../../src/tools/takeover/data-loss-acceptance.js";
 import type {
   KafkaPartition,
   ConfigEntry,

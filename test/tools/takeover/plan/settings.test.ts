@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
+import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import { effectiveTopicSettings, type TopicSettingName } from "../../../../src/controller/metadata/topic-settings.js";
-import { nodeId } from "../../../../src/platform/base/ids.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { firstRecords } from "../../../../src/tools/takeover/plan/initial-metadata.js";
-import { reportLines } from "../../../../src/tools/takeover/plan/report.js";
+import { reportLines } from "../../../../src/tools/takeover/plan/build-takeover-report.js";
 import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
 import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
 import {

@@ -1,5 +1,5 @@
 /** Surveys of small clusters, written by what differs from the plain case. */
-import { nodeId, type NodeId, uuid } from "../../../../src/platform/base/ids.js";
+import { nodeId, type NodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { decidePlan, type PlanOptions } from "../../../../src/tools/takeover/plan/decide-plan.js";
 import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
 import type {

@@ -1,7 +1,7 @@
 /** A sample. With KONTIKI_TAKEOVER_CRASHES=all: every call of every node, and many more seeds. */
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { finishTakeover } from "../../../../src/tools/takeover/finish-or-undo/finish.js";
 import { undoTakeover } from "../../../../src/tools/takeover/finish-or-undo/undo.js";
 import { drawsFrom } from "../../../draws.js";

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { dryRun } from "../../../../src/tools/takeover/take-over.js";
 import type { TakeoverReport } from "../../../../src/tools/takeover/types.js";
 import { ONE, onStage } from "./takeover-stage.js";

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { createTopics } from "../../../../src/client/admin/topics.js";
-import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
-import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { BROKER_PORT } from "../../../../src/testing/simulator/cluster/node.js";
 import { TOPIC } from "./stopped-kafka.js";
 import { APART, onStage, THREE, type TakeoverStage } from "./takeover-stage.js";

@@ -6,9 +6,9 @@
 import { expect, test } from "vitest";
 import { connectZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import type { Change } from "../../../../src/controller/zookeeper/wire/messages.js";
-import { startRealZooKeeper } from "../../../../src/testing/lab/real-zookeeper.js";
-import { readLiveTree } from "../../../../src/tools/takeover/zookeeper/live-tree.js";
-import { readStoredTree } from "../../../../src/tools/takeover/zookeeper/stored-tree.js";
+import { startRealZooKeeper } from "../../../../src/testing/lab/apache-zookeeper-launcher.js";
+import { readLiveTree } from "../../../../src/tools/takeover/zookeeper/read-live-znodes.js";
+import { readStoredTree } from "../../../../src/tools/takeover/zookeeper/rebuild-znodes-from-files.js";
 import { find, znode, type ZnodeTree } from "../../../../src/tools/takeover/zookeeper/tree.js";
 import { findRealZooKeeper } from "../../../controller/zookeeper/real-zookeeper.js";
 import { hostMaking } from "../../../platform/host/making.js";

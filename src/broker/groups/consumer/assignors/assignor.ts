@@ -2,8 +2,8 @@
  * Common types of the server-side assignors. An assignor is a pure function that computes each member's target
  * assignment.
  */
-import type { Uuid } from "../../../../platform/base/ids.js";
-import type { Partitions } from "../partitions.js";
+import type { Uuid } from "../../../../platform/base/branded-id-types.js";
+import type { Partitions } from "../partition-sets.js";
 
 export interface AssignorInput {
   /**

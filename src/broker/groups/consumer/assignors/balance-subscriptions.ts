@@ -2,7 +2,7 @@
  * Computes how many partitions of each topic each member class gets. A class consists of members with the same
  * subscription. Partitions move between classes, along chains of common topics, until no move improves the balance.
  */
-import { Heap } from "../../../../platform/base/heap.js";
+import { Heap } from "../../../../platform/base/min-heap.js";
 import { type Board, type MemberClass, UNASSIGNED } from "./assignor.js";
 
 /**

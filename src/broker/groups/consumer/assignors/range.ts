@@ -3,8 +3,8 @@
  * partitions and the same subscribers are divided alike, so that one member gets partition 3 of both, and can join
  * their records.
  */
-import type { Uuid } from "../../../../platform/base/ids.js";
-import { samePartitions, type Partitions } from "../partitions.js";
+import type { Uuid } from "../../../../platform/base/branded-id-types.js";
+import { samePartitions, type Partitions } from "../partition-sets.js";
 import type { AssignedMember, AssignorInput } from "./assignor.js";
 
 export function range({ classes, topics }: AssignorInput): ReadonlyMap<string, Partitions> {

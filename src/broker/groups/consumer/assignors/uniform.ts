@@ -6,8 +6,8 @@
  * members. With equal subscriptions there is one class, and the time is linear in members and partitions.
  */
 import { assert } from "../../../../platform/base/assert.js";
-import type { Uuid } from "../../../../platform/base/ids.js";
-import type { Partitions } from "../partitions.js";
+import type { Uuid } from "../../../../platform/base/branded-id-types.js";
+import type { Partitions } from "../partition-sets.js";
 import { type AssignedMember, type AssignorInput, Board, UNASSIGNED } from "./assignor.js";
 import { balanceShares } from "./balance-subscriptions.js";
 

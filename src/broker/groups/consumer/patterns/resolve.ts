@@ -2,8 +2,8 @@
  * Resolves the regular expressions of a group against all topics, a few milliseconds at a time, so that other requests
  * are served meanwhile.
  */
-import type { MetadataImage } from "../../../../controller/metadata/image.js";
-import type { World } from "../../../../platform/world/world.js";
+import type { MetadataImage } from "../../../../controller/metadata/image-interfaces.js";
+import type { World } from "../../../../platform/world/side-effects-interface.js";
 import type { ResolvedPattern } from "../group.js";
 import { Matcher } from "./matcher.js";
 import { PatternError } from "./parse.js";

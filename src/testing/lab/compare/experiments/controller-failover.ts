@@ -1,9 +1,9 @@
 /** Kills the active controller, and measures the time until its successor's first change is applied by all brokers. */
 import { inTurn, measured, rounded, type Experiment, type Found, type Trial } from "../experiment-context.js";
-import type { MetadataCluster } from "../metadata-cluster.js";
-import type { Timeline } from "../results.js";
+import type { MetadataCluster } from "../metadata-only-cluster.js";
+import type { Timeline } from "../benchmark-result-types.js";
 import { fill, nextController, probeName, restore, withMetadataCluster } from "./metadata-helpers.js";
-import { look, recordedFailover } from "./capture-failover.js";
+import { look, recordedFailover } from "./capture-failover-snapshots.js";
 
 /** Partitions created in a second, roughly. */
 const CREATED_PER_SECOND = 1_000;

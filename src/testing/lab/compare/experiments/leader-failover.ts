@@ -1,7 +1,7 @@
 /**
  * Kills, freezes or shuts down a partition leader, and measures the time until another broker acknowledges a record.
  */
-import { machineMs } from "../../../../platform/host/machine-clock.js";
+import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { inTurn, measured, together, until, type Experiment, type Trial } from "../experiment-context.js";
 import { firstByAnother, longestGapMs } from "../probe/outages-and-loss.js";
 import { leaderPhases } from "../failover-phases.js";

@@ -1,8 +1,8 @@
 /** Helpers for experiments on full brokers: a cluster with a client that produces continuously. */
 import type { Found, Trial } from "../experiment-context.js";
 import { until } from "../experiment-context.js";
-import { NodeCluster } from "../node-cluster.js";
-import { TOPICS, Writers } from "../probe/writers.js";
+import { NodeCluster } from "../full-broker-cluster.js";
+import { TOPICS, Writers } from "../probe/all-partitions-producer.js";
 
 const WARM_RECORDS = 50;
 

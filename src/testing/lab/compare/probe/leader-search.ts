@@ -1,10 +1,10 @@
 /** Finds a partition's leader from the newest metadata of any broker. */
-import { NO_UUID, type Uuid } from "../../../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../../platform/base/branded-id-types.js";
 import { ClusterMetadata, type PartitionLeader } from "../../../../client/connection/cluster-metadata.js";
 import { MetadataRequest, MetadataResponse } from "../../../../protocol/wire/messages/03-metadata.js";
 import type { Remote } from "../../../../platform/world/network.js";
-import type { World } from "../../../../platform/world/world.js";
-import { BrokerLink } from "./broker-link.js";
+import type { World } from "../../../../platform/world/side-effects-interface.js";
+import { BrokerLink } from "./broker-connection-pool.js";
 
 const REQUEST_TIMEOUT_MS = 250;
 const RETRY_MS = 10;

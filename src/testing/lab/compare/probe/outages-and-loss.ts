@@ -1,5 +1,5 @@
 /** Derives a client's outages from the times of its successful requests, and finds lost acknowledged records. */
-import type { FaultOutcome } from "../results.js";
+import type { FaultOutcome } from "../benchmark-result-types.js";
 
 /** A longer pause is an outage. */
 const PAUSE_MAX_MS = 500;

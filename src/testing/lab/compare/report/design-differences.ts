@@ -2,10 +2,10 @@
  * The report section that describes the design differences, and their share of each performance gap as measured by
  * disabling one feature at a time.
  */
-import type { Summary } from "../summary.js";
-import { ARM_NAMES, valueText } from "../summary/format.js";
-import { type Cause, placeText, shareText } from "../summary/gap-attribution.js";
-import { type Markup, markup } from "./markup.js";
+import type { Summary } from "../summarize-measurements.js";
+import { ARM_NAMES, valueText } from "../summary/format-values-and-labels.js";
+import { type Cause, placeText, shareText } from "../summary/performance-gap-attribution.js";
+import { type Markup, markup } from "./html-template-tag.js";
 
 /** Qualitative descriptions of the designs, without measured figures. */
 const DIFFERENCES: readonly (readonly [string, string])[] = [

@@ -1,16 +1,16 @@
 /** The report's plots and diagrams of controller failover. */
 import { closeUp, electionsIn } from "../../../../console/drawings/role-history.js";
-import { picturesOf } from "../../../../console/drawings/quorum-state.js";
+import { picturesOf } from "../../../../console/drawings/quorum-snapshot-helpers.js";
 import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, type Picture } from "../../../../console/drawings/svg.js";
-import { timeLine } from "../../../../console/drawings/time-line.js";
+import { timeLine } from "../../../../console/drawings/node-role-timeline.js";
 import { thousands } from "../../../../platform/base/plurals.js";
-import type { Moment } from "../../../../protocol/reports/quorum.js";
-import type { Arm, Timeline } from "../results.js";
-import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, valueText } from "../summary/format.js";
-import { apart, drawing, path, sign } from "./drawing.js";
-import { type Markup, markup, type Content } from "./markup.js";
+import type { Moment } from "../../../../protocol/reports/quorum-view-types.js";
+import type { Arm, Timeline } from "../benchmark-result-types.js";
+import type { Figures, Row } from "../summary/metric-comparison-row.js";
+import { ARM_NAMES, valueText } from "../summary/format-values-and-labels.js";
+import { apart, drawing, path, sign } from "./plot-helpers.js";
+import { type Markup, markup, type Content } from "./html-template-tag.js";
 
 const SIZE = { width: 760, height: 360 };
 const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };

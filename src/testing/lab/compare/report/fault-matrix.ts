@@ -1,9 +1,9 @@
 /** The effect of each fault in each arm. Colour only highlights bugs. */
 import { counted, thousands } from "../../../../platform/base/plurals.js";
-import type { FaultOutcome } from "../results.js";
-import { ARM_NAMES } from "../summary/format.js";
-import { faultArms, gapsMs, gapTexts, worstOutcome } from "../summary/worst-outcome.js";
-import { type Markup, markup } from "./markup.js";
+import type { FaultOutcome } from "../benchmark-result-types.js";
+import { ARM_NAMES } from "../summary/format-values-and-labels.js";
+import { faultArms, gapsMs, gapTexts, worstOutcome } from "../summary/worst-fault-outcome.js";
+import { type Markup, markup } from "./html-template-tag.js";
 
 export function faultMatrix(faults: readonly FaultOutcome[]): Markup {
   const arms = faultArms(faults);

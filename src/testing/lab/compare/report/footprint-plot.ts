@@ -1,10 +1,10 @@
 /** A bar chart of total process memory, with a marker for each round and the number of processes. */
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text } from "../../../../console/drawings/svg.js";
-import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText, valueText } from "../summary/format.js";
-import { drawing, sign } from "./drawing.js";
-import { type Content, type Markup, markup } from "./markup.js";
+import type { Figures, Row } from "../summary/metric-comparison-row.js";
+import { ARM_NAMES, caseText, valueText } from "../summary/format-values-and-labels.js";
+import { drawing, sign } from "./plot-helpers.js";
+import { type Content, type Markup, markup } from "./html-template-tag.js";
 
 const WIDTH = 760;
 const BARS = { left: 140, right: 560 };

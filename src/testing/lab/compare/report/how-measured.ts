@@ -1,11 +1,11 @@
 /** The report section on measurement conditions and caveats. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/plurals.js";
-import { type Conditions, type Results } from "../results.js";
-import { DECIDING_ROUNDS } from "../summary.js";
+import { type Conditions, type Results } from "../benchmark-result-types.js";
+import { DECIDING_ROUNDS } from "../summarize-measurements.js";
 import { MIN_RATIO } from "../summary/statistics.js";
-import { ARM_NAMES, digits, momentText, percentText } from "../summary/format.js";
-import { type Content, type Markup, markup } from "./markup.js";
+import { ARM_NAMES, digits, momentText, percentText } from "../summary/format-values-and-labels.js";
+import { type Content, type Markup, markup } from "./html-template-tag.js";
 
 /** With fewer rounds only large differences are visible. */
 const FEW_ROUNDS = 5;

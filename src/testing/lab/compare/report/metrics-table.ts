@@ -1,9 +1,9 @@
 /** All metrics with median, range and comparison. */
-import type { Arm } from "../results.js";
-import { DECIDING_ROUNDS, type Summary } from "../summary.js";
-import type { Row, Versus } from "../summary/row.js";
-import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/format.js";
-import { type Markup, markup } from "./markup.js";
+import type { Arm } from "../benchmark-result-types.js";
+import { DECIDING_ROUNDS, type Summary } from "../summarize-measurements.js";
+import type { Row, Versus } from "../summary/metric-comparison-row.js";
+import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/format-values-and-labels.js";
+import { type Markup, markup } from "./html-template-tag.js";
 
 export function metricsTable({ arms, compared, rows }: Summary): Markup {
   const base = ARM_NAMES[arms[0] ?? "raft"];

@@ -1,6 +1,6 @@
 /** Parses a results file and validates every field, because the file may be truncated, edited or unrelated. */
 import { isObject } from "../json-validators.js";
-import { RESULTS, type Results, VERSION } from "../results.js";
+import { RESULTS, type Results, VERSION } from "../benchmark-result-types.js";
 
 const NOT_OURS = "does not contain comparison results: `kontiki compare --out FILE` writes them";
 

@@ -2,10 +2,10 @@
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text, textWidth } from "../../../../console/drawings/svg.js";
-import type { Timeline } from "../results.js";
-import { ARM_NAMES } from "../summary/format.js";
-import { drawing, sign } from "./drawing.js";
-import { type Markup, markup } from "./markup.js";
+import type { Timeline } from "../benchmark-result-types.js";
+import { ARM_NAMES } from "../summary/format-values-and-labels.js";
+import { drawing, sign } from "./plot-helpers.js";
+import { type Markup, markup } from "./html-template-tag.js";
 
 const WIDTH = 760;
 const LEFT = 110;

@@ -1,12 +1,12 @@
 /** The comparison in a few sentences: controller failover, its causes, and whether acknowledged records were lost. */
 import { listed } from "../../../../platform/format/lists.js";
 import { thousands } from "../../../../platform/base/plurals.js";
-import { type Phase, PHASES, type Results } from "../results.js";
-import { rowsOf, type Summary } from "../summary.js";
-import type { Row } from "./row.js";
-import { type Cause, isClear } from "./gap-attribution.js";
+import { type Phase, PHASES, type Results } from "../benchmark-result-types.js";
+import { rowsOf, type Summary } from "../summarize-measurements.js";
+import type { Row } from "./metric-comparison-row.js";
+import { type Cause, isClear } from "./performance-gap-attribution.js";
 import { range } from "./statistics.js";
-import { ARM_NAMES, digits, percentText, valueText } from "./format.js";
+import { ARM_NAMES, digits, percentText, valueText } from "./format-values-and-labels.js";
 
 /** Causes that explain a smaller fraction of the gap appear only in the table. */
 const MIN_SHARE = 0.1;

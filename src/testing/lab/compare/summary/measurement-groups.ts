@@ -3,7 +3,7 @@
  * within a group.
  */
 import { groupBy } from "../../../../platform/base/group-by.js";
-import { type Arm, type Measurement, METRICS } from "../results.js";
+import { type Arm, type Measurement, METRICS } from "../benchmark-result-types.js";
 import { differences, logarithms, type Scatter, scatterOf } from "./statistics.js";
 
 export type Metric = (typeof METRICS)[number];

@@ -1,6 +1,6 @@
 /** Resolves the bucket and endpoint from the location, options, environment and profile, in that order. */
-import { decodeText } from "../../../../platform/base/text-file.js";
-import { homePath } from "../../../../platform/host/process/process.js";
+import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
+import { homePath } from "../../../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../../../client/cluster/errors.js";
 import { readFileOf } from "../../../common/input-file.js";
 import type { StoreOptions } from "../options.js";

@@ -1,5 +1,5 @@
 /** Classifies failed S3 requests: whether to retry, and what the user can do. */
-import { errorCode, errorMessage } from "../../../../platform/base/cross-realm.js";
+import { errorCode, errorMessage } from "../../../../platform/base/cross-realm-type-checks.js";
 import { durationText } from "../../../../platform/format/durations.js";
 import { textOf } from "./xml.js";
 

@@ -1,8 +1,8 @@
 /** Reads the AWS configuration: environment variables, and a profile in the shared credentials and config files. */
-import { errorMessage } from "../../../../platform/base/cross-realm.js";
-import { decodeText } from "../../../../platform/base/text-file.js";
-import { readInputFile } from "../../../../platform/host/disk/input-file.js";
-import { homePath } from "../../../../platform/host/process/process.js";
+import { errorMessage } from "../../../../platform/base/cross-realm-type-checks.js";
+import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
+import { readInputFile } from "../../../../platform/host/disk/read-user-file.js";
+import { homePath } from "../../../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../../../client/cluster/errors.js";
 
 export type Environment = { readonly [name: string]: string | undefined };

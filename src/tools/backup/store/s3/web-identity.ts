@@ -1,5 +1,5 @@
 /** Exchanges a Kubernetes service account token for temporary keys, using STS AssumeRoleWithWebIdentity. */
-import { decodeText } from "../../../../platform/base/text-file.js";
+import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
 import { readFileOf } from "../../../common/input-file.js";
 import type { WebIdentity } from "./credentials.js";
 import { notS3, responseFault, S3Fault } from "./errors.js";

@@ -1,6 +1,6 @@
 /** One side of the comparison: a cluster, spoken to with raw requests. */
 import net from "node:net";
-import { messagesOf } from "../../../../../dist/protocol/wire/apis.js";
+import { messagesOf } from "../../../../../dist/protocol/wire/supported-apis.js";
 import { errorName } from "../../../../../dist/protocol/wire/errors.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../../../dist/protocol/wire/frame.js";
 import { until as pollUntil } from "../../../../wait.mjs";

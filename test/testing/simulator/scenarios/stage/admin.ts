@@ -11,9 +11,9 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from "../../../../../src/protocol/wire/messages/44-incremental-alter-configs.js";
-import { activeController, controllerViews } from "../../../../../src/testing/simulator/active-controller.js";
-import { unhealthyReason } from "../../../../../src/testing/simulator/health.js";
-import { nodeId } from "../../../../../src/platform/base/ids.js";
+import { activeController, controllerViews } from "../../../../../src/testing/simulator/find-active-controller.js";
+import { unhealthyReason } from "../../../../../src/testing/simulator/cluster-health-checks.js";
+import { nodeId } from "../../../../../src/platform/base/branded-id-types.js";
 import { type Client, errorOf, type Pending } from "./client.js";
 
 const ADMIN_MS = 10_000;

@@ -1,9 +1,9 @@
 /** One client of the cluster, which asks exactly whom the scenario says. What it begins goes on while other steps are taken. */
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
-import type { Message } from "../../../../../src/protocol/wire/schema.js";
+import type { Message } from "../../../../../src/protocol/wire/message-declaration-dsl.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
-import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/broker-link.js";
-import type { World } from "../../../../../src/platform/world/world.js";
+import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/broker-connection.js";
+import type { World } from "../../../../../src/platform/world/side-effects-interface.js";
 import type { Stage } from "./stage.js";
 
 export const CLIENT = "client";

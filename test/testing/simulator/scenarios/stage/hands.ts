@@ -1,5 +1,5 @@
 /** What befalls machines, disks and links in a scenario: nothing happens by itself, and what was done lasts until it is undone. */
-import type { Host } from "../../../../../src/testing/simulator/cluster/host.js";
+import type { Host } from "../../../../../src/testing/simulator/cluster/auto-restarting-process.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import type { Stage } from "./stage.js";
 

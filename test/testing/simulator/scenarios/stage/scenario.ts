@@ -3,8 +3,8 @@
  * healed, the cluster becomes well by itself, all replicas have one log, and what was acknowledged by all is in it, in order.
  */
 import { expect, test } from "vitest";
-import { initCodecs } from "../../../../../src/protocol/records/codecs.js";
-import { unhealthyReason } from "../../../../../src/testing/simulator/health.js";
+import { initCodecs } from "../../../../../src/protocol/records/compression-codecs.js";
+import { unhealthyReason } from "../../../../../src/testing/simulator/cluster-health-checks.js";
 import { admin } from "./admin.js";
 import { Client } from "./client.js";
 import { groups } from "./groups.js";

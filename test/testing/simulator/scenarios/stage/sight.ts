@@ -1,10 +1,10 @@
 /** What a scenario looks at: the committed metadata, each node's replica of the topic "t", and the bytes on its disk. */
-import type { NodeId } from "../../../../../src/platform/base/ids.js";
+import type { NodeId } from "../../../../../src/platform/base/branded-id-types.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
-import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/active-controller.js";
+import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/find-active-controller.js";
 import type { ReplicaInspection } from "../../../../../src/broker/replication/replica.js";
-import type { MetadataImage, PartitionImage } from "../../../../../src/controller/metadata/image.js";
-import type { QuorumInspection } from "../../../../../src/controller/raft/quorum.js";
+import type { MetadataImage, PartitionImage } from "../../../../../src/controller/metadata/image-interfaces.js";
+import type { QuorumInspection } from "../../../../../src/controller/raft/quorum-interfaces.js";
 import { valuesIn } from "./records.js";
 import { type Stage, TOPIC } from "./stage.js";
 

@@ -3,8 +3,8 @@
  * while a step waits for something. The same seed and the same steps give the same run.
  */
 import { SimCluster } from "../../../../../src/testing/simulator/cluster/cluster.js";
-import type { Probes } from "../../../../../src/testing/simulator/probes/probes.js";
-import { describeNode } from "../../../../../src/testing/simulator/health.js";
+import type { Probes } from "../../../../../src/testing/simulator/probes/dispatch-io-to-probes.js";
+import { describeNode } from "../../../../../src/testing/simulator/cluster-health-checks.js";
 import { INVARIANTS } from "../../../../../src/testing/simulator/invariants/all.js";
 import { type Checker, type Invariant, watchAll } from "../../../../../src/testing/simulator/invariants/invariant.js";
 import type { Run } from "../../../../../src/testing/simulator/run-types.js";

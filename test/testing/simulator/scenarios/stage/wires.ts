@@ -2,16 +2,19 @@
  * What nodes say to each other, as it leaves them: fetches of followers from the topic "t" with their answers, what became of the ISR changes that leaders asked
  * for, and who asks whom whether it could win an election.
  */
-import type { IsrOutcome } from "../../../../../src/controller/coordination/coordination.js";
+import type { IsrOutcome } from "../../../../../src/controller/coordination/broker-facing-interface.js";
 import { decodeCall } from "../../../../../src/controller/coordination/calls/envelope.js";
-import { type ControllerResponse, SESSION } from "../../../../../src/controller/coordination/wire.js";
+import {
+  type ControllerResponse,
+  SESSION,
+} from "../../../../../src/controller/coordination/broker-controller-messages.js";
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse, FrameSplitter } from "../../../../../src/protocol/wire/frame.js";
 import { FetchRequest, FetchResponse } from "../../../../../src/protocol/wire/messages/01-fetch.js";
 import { METHOD as RAFT } from "../../../../../src/controller/raft/wire.js";
-import { decodeReport, type TailReport } from "../../../../../src/protocol/wire/internal/tail-replication.js";
+import { decodeReport, type TailReport } from "../../../../../src/protocol/wire/internal/tail-replication-frames.js";
 import { Reader } from "../../../../../src/protocol/wire/reader.js";
-import { readRaftMessage } from "../../../../../src/testing/simulator/probes/raft-message.js";
+import { readRaftMessage } from "../../../../../src/testing/simulator/probes/decode-raft-message.js";
 import type { Sent } from "../../../../../src/testing/sim-host/socket.js";
 import { CLIENT } from "./client.js";
 import { type Stage, TOPIC } from "./stage.js";

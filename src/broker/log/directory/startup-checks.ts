@@ -1,0 +1,169 @@
+/**
+ * Checks before a log directory opens its logs: which node owns it, whether it was closed cleanly, whether its disk
+ * failed.
+ */
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { override } from "../../../platform/base/method-override-proxy.js";
+import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
+import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { decodeCheckpoint } from "./checkpoint-file.js";
+import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
+import { UnusableLogDirectory } from "./directory-owner.js";
+import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
+import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parsePartitionDirName, parseSegmentName } from "../files/file-names.js";
+import { writeMarkerFile } from "../files/small-files.js";
+import { redoJournal } from "../journal/redo.js";
+import { DEFAULT_RESERVE, type Reserve } from "./free-space-levels.js";
+import { DiskSpaceMonitor } from "./disk-space-monitor.js";
+import { listPartitionDirectories, Unrecovered } from "./unrecovered-logs.js";
+
+const LOCK = ".lock";
+export const BOOT_ID = "boot-id";
+
+export interface DirectoryOwner {
+  readonly path: string;
+  readonly nodeId: NodeId;
+  readonly clusterId: string | null;
+  readonly reserve?: () => Reserve;
+}
+
+export interface DirectoryState {
+  readonly space: DiskSpaceMonitor;
+  readonly lock: DiskLock;
+  readonly meta: MetaProperties;
+  readonly clean: boolean;
+  readonly previousBrokerEpoch: bigint;
+  readonly sameBoot: boolean;
+  readonly unrecovered: Unrecovered;
+  readonly checkpoints: FoundCheckpoints;
+}
+
+export async function startDirectory(world: World, options: DirectoryOwner): Promise<DirectoryState> {
+  const { disk } = world;
+  const { path } = options;
+  if (!(await disk.exists(path))) await retryWhileFull(world, () => makeDirectoryDurably(disk, path));
+  const lock = await retryWhileFull(world, () => disk.lock(`${path}/${LOCK}`));
+  if (lock === null) throw new UnusableLogDirectory(`${path} is in use by another process`);
+  try {
+    const space = new DiskSpaceMonitor(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
+    return { lock, space, ...(await readDirectory(override(world, { disk: space.disk }), options, space)) };
+  } catch (error) {
+    // On a disk fault the process ends, which releases the lock.
+    if (!(error instanceof DiskFault)) await lock.release();
+    throw error;
+  }
+}
+
+async function readDirectory(world: World, options: DirectoryOwner, space: DiskSpaceMonitor) {
+  const { disk } = world;
+  const { path } = options;
+  const meta = await retryWhileFull(world, () => settleMeta(world, options));
+  await space.measure();
+  const { bytes, wantedBytes } = space.ballast;
+  if (space.isFull && bytes + (await disk.freeBytes(path)) < wantedBytes / 4)
+    await removeSpareIndexes(world, path, wantedBytes);
+  const clean = await takeCleanShutdown(world, path);
+  const bootId = await disk.bootId();
+  const before = await disk.readFile(`${path}/${BOOT_ID}`);
+  const sameBoot = before !== null && bootId !== "unknown" && Buffer.from(before).toString("utf8") === bootId;
+  await retryWhileFull(world, () => redoJournal(world, path));
+  await retryWhileFull(world, () => spreadSyncFailure(world, path));
+  const saveBootId = async () => {
+    // If this write fails, the next startup treats a crash of this process as a power failure.
+    if (!sameBoot) await unlessExhausted(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
+  };
+  const unrecovered = new Unrecovered(clean === null ? await listPartitionDirectories(disk, path) : [], saveBootId);
+  if (unrecovered.count === 0) await saveBootId();
+  const checkpoints = await readCheckpoints(world, path);
+  const isClean = clean !== null && checkpoints.recoveryPoints !== null;
+  return { meta, clean: isClean, previousBrokerEpoch: clean ?? -1n, sameBoot, unrecovered, checkpoints };
+}
+
+function retryWhileFull<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
+  return retryWhileExhausted(clock, step, ({ message }, first) => {
+    if (first) logger.error({ detail: message }, "disk is full: startup resumes when disk space is available");
+    return true;
+  });
+}
+
+async function settleMeta(world: World, options: DirectoryOwner): Promise<MetaProperties> {
+  const { path, nodeId, clusterId } = options;
+  const found = await readMetaProperties(world.disk, path);
+  if (found === null) {
+    const meta = { clusterId, nodeId, directoryId: world.random.uuid() };
+    await writeMetaProperties(world.disk, path, meta);
+    return meta;
+  }
+  if (found.nodeId !== nodeId)
+    throw new UnusableLogDirectory(
+      `${path} belongs to node ${found.nodeId}, but this is node ${nodeId}: use a different directory, or correct node.id`,
+    );
+  if (clusterId !== null && found.clusterId !== null && found.clusterId !== clusterId) {
+    throw new UnusableLogDirectory(
+      `${path} belongs to cluster ${found.clusterId}, but this node is in cluster ${clusterId}: use a different directory`,
+    );
+  }
+  if (found.clusterId !== null || clusterId === null) return found;
+  const meta = { ...found, clusterId };
+  await writeMetaProperties(world.disk, path, meta);
+  return meta;
+}
+
+export function writeCleanShutdown(disk: Disk, path: string, brokerEpoch: bigint): Promise<void> {
+  const text = `{"version":0,"brokerEpoch":${brokerEpoch}}`;
+  return writeFileAtomically(disk, `${path}/${CLEAN_SHUTDOWN}`, Buffer.from(text));
+}
+
+/**
+ * Returns the broker epoch of the last clean shutdown, or null. Durably removes the clean-shutdown file, which must
+ * happen before any log is opened.
+ */
+async function takeCleanShutdown(world: World, path: string): Promise<bigint | null> {
+  const bytes = await world.disk.readFile(`${path}/${CLEAN_SHUTDOWN}`);
+  if (bytes === null) return null;
+  await unlinkDurably(world.disk, `${path}/${CLEAN_SHUTDOWN}`);
+  const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(Buffer.from(bytes).toString("utf8"));
+  return match?.[1] === undefined ? -1n : BigInt(match[1]);
+}
+
+/** Copies the sync failure markers into every partition directory, where they stay until that log is recovered. */
+async function spreadSyncFailure(world: World, path: string): Promise<void> {
+  const { disk } = world;
+  for (const name of [SYNC_FAILED, UNSYNCED]) {
+    const bytes = await disk.readFile(`${path}/${name}`);
+    if (bytes === null) continue;
+    const synced = decodeCheckpoint(bytes.length === 0 ? null : bytes);
+    for (const entry of await disk.list(path)) {
+      if (entry.kind !== "directory" || parsePartitionDirName(entry.name) === null) continue;
+      await writeMarkerFile(disk, `${path}/${entry.name}`, name, synced?.get(entry.name)?.toString());
+    }
+    await unlinkDurably(disk, `${path}/${name}`);
+  }
+}
+
+const BLOCK_BYTES = 4096;
+
+/**
+ * The last resort for starting on a completely full disk without a ballast file, as an older release may leave it.
+ * Removes indexes of closed segments, which are rebuilt in memory on demand. This frees enough space for the few writes
+ * that precede retention, including those of a controller on the same disk.
+ */
+async function removeSpareIndexes({ disk, logger }: World, path: string, wantedBytes: number): Promise<void> {
+  let bytes = 0;
+  for (const name of await listPartitionDirectories(disk, path)) {
+    if (bytes >= wantedBytes) break;
+    const entries = await disk.list(`${path}/${name}`);
+    const files = entries.map((entry) => ({ ...entry, ...parseSegmentName(entry.name) }));
+    const newest = files.findLast(({ suffix }) => suffix === "log")?.base ?? 0;
+    for (const file of files) {
+      const isIndex = file.suffix === "index" || file.suffix === "timeindex";
+      if (!isIndex || (file.base ?? newest) >= newest || bytes >= wantedBytes) continue;
+      await disk.unlink(`${path}/${name}/${file.name}`);
+      bytes += Math.ceil(file.bytes / BLOCK_BYTES) * BLOCK_BYTES;
+    }
+  }
+  if (bytes > 0)
+    logger.warn({ path, bytes }, "disk is full: removed indexes of old segments, which are rebuilt when read");
+}

@@ -1,0 +1,117 @@
+/**
+ * Files that are derived from a log's segments: producer snapshots, leader epoch checkpoint, index of aborted
+ * transactions. Tracks which snapshots exist, and removes old ones.
+ */
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { CompactedMark } from "../compact/compacted-offset-checkpoint.js";
+import type { LogState } from "../log-state.js";
+import { EPOCH_CHECKPOINT, SEGMENT_KINDS, segmentName } from "./file-names.js";
+import { encodeBatches, encodeSnapshot } from "../producers/producer-snapshot.js";
+import type { Producers } from "../producers/producer-state.js";
+import type { Segment } from "../segment.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import { writeSmallFile } from "./small-files.js";
+import { segmentOf } from "../read/find-batch.js";
+
+/**
+ * How many snapshots are kept besides those at segment base offsets. The newest may still be above the recovery point,
+ * so its predecessor is kept too.
+ */
+const BETWEEN_MAX = 2;
+
+export interface DerivedFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Encodes the current producer state as snapshot files for offset `at`. */
+export function snapshotFiles(at: number, producers: Producers): readonly DerivedFile[] {
+  return [
+    { name: segmentName(at, "producers"), bytes: encodeBatches(producers) },
+    { name: segmentName(at, "snapshot"), bytes: encodeSnapshot(producers) },
+  ];
+}
+
+export class DerivedFiles {
+  readonly #services: DirectoryServices;
+  /** The partition directory. A move to another log directory replaces this field and `compacted`. */
+  directory: string;
+  compacted: CompactedMark;
+  #snapshots: number[];
+  /** The `epochsVersion` that is saved or being saved. Null after a failed write. */
+  #savedEpochsVersion: number | null = 0;
+
+  constructor(services: DirectoryServices, directory: string, snapshots: readonly number[]) {
+    this.#services = services;
+    this.directory = directory;
+    this.compacted = new CompactedMark(services.disk, directory);
+    this.#snapshots = [...snapshots];
+  }
+
+  get snapshots(): readonly number[] {
+    return this.#snapshots;
+  }
+
+  hasSnapshot(at: number): boolean {
+    return this.#snapshots.includes(at);
+  }
+
+  path(name: string): string {
+    return `${this.directory}/${name}`;
+  }
+
+  /** Writes a producer snapshot without syncing it, and removes old snapshots. */
+  writeSnapshot(at: number, files: readonly DerivedFile[], segments: readonly Segment[]): void {
+    for (const file of files) writeSmallFile(this.#services.disk, this.path(file.name), file.bytes);
+    if (!this.#snapshots.includes(at)) this.#snapshots.push(at);
+    this.#snapshots.sort((a, b) => a - b);
+    const between = this.#snapshots.filter((one) => one !== at && segments[segmentOf(segments, one)]?.base !== one);
+    this.#services.world.own(
+      this.#remove(between.slice(0, Math.max(0, between.length - BETWEEN_MAX + 1))),
+      "removing old producer snapshots",
+    );
+  }
+
+  async removeSnapshots(which: (at: number) => boolean): Promise<void> {
+    await this.#remove(this.#snapshots.filter(which));
+  }
+
+  /** Durably writes the leader epoch checkpoint if it has changed. */
+  async saveEpochs(state: LogState): Promise<void> {
+    if (this.#savedEpochsVersion === state.epochsVersion) return;
+    const { checkpoints, disk, inTurn } = this.#services;
+    // Persist the log start offset first: earlier epochs are omitted, and would be missing if a crash reverted it.
+    if (state.durableStart < state.start) await checkpoints.saveLogStart(state.key, state.start);
+    this.#savedEpochsVersion = state.epochsVersion;
+    try {
+      await inTurn(() => writeFileAtomically(disk, this.path(EPOCH_CHECKPOINT), state.epochs.encode()));
+    } catch (error) {
+      this.#savedEpochsVersion = null;
+      throw error;
+    }
+  }
+
+  /**
+   * Durably writes the transaction indexes. This must happen before the recovery point advances: recovery reads no
+   * batches below that point, so consumers would otherwise see aborted records as committed.
+   */
+  async saveAborted({ segments }: Pick<LogState, "segments">): Promise<void> {
+    for (const segment of segments.filter(({ aborted }) => aborted?.isDirty === true)) {
+      await this.#services.indexes.syncAborted(segment);
+      await this.#services.disk.syncDirectory(this.directory);
+    }
+  }
+
+  async removeSegment(base: number): Promise<void> {
+    for (const kind of SEGMENT_KINDS) await this.#services.disk.unlink(this.path(segmentName(base, kind)));
+  }
+
+  async #remove(snapshots: readonly number[]): Promise<void> {
+    const removed = new Set(snapshots);
+    if (removed.size > 0) this.#snapshots = this.#snapshots.filter((at) => !removed.has(at));
+    for (const at of snapshots) {
+      await this.#services.disk.unlink(this.path(segmentName(at, "snapshot")));
+      await this.#services.disk.unlink(this.path(segmentName(at, "producers")));
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/** Scans an open log up to the first corrupt batch, verifying checksums, offset order and leader epochs. */
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import type { LogState } from "../log-state.js";
+import { EpochCheck } from "../read/batch-leader-epoch-check.js";
+import type { Segment } from "../segment.js";
+import { scanBatches } from "./batch-scan.js";
+import { isPlaceholder } from "./corrupt-range.js";
+
+export interface ScanPoint {
+  readonly position: number;
+  /** The lowest possible base offset of a batch at or after `position`. */
+  readonly base: number;
+}
+
+/**
+ * @param visit returns false to stop before this batch
+ * @param passesKnown whether the placeholders of known corrupt ranges are visited like batches
+ * @returns the location of the first batch that was not visited
+ */
+export async function scanIntact(
+  log: LogState,
+  segment: Segment,
+  { position: from, base, passesKnown = false }: ScanPoint & { readonly passesKnown?: boolean },
+  visit: (header: BatchHeader, position: number) => boolean,
+): Promise<ScanPoint & { readonly isCorrupt: boolean }> {
+  const epochs = new EpochCheck(log);
+  const isKnown = (header: BatchHeader) =>
+    passesKnown && isPlaceholder(header) && log.corruptRanges.some((place) => place.base === header.baseOffset);
+  const at = { base, isCorrupt: false };
+  const options = {
+    from,
+    to: segment.written,
+    minOffset: base,
+    following: { base: segment.next, epoch: -1 },
+    checksums: true,
+    isExempt: isKnown,
+    isEpochRight: () => true,
+  };
+  const { position, reason } = await scanBatches(segment.file, log.services.buffers, options, (header, where) => {
+    const { baseOffset, lastOffset, leaderEpoch } = header;
+    at.isCorrupt = !isKnown(header) && (isPlaceholder(header) || !epochs.accepts(baseOffset, lastOffset, leaderEpoch));
+    if (at.isCorrupt || !visit(header, where)) return false;
+    at.base = lastOffset + 1;
+    return true;
+  });
+  return { position, base: at.base, isCorrupt: at.isCorrupt || (reason !== "end" && reason !== "stopped") };
+}

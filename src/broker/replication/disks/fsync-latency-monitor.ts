@@ -1,0 +1,146 @@
+/**
+ * Measures each log directory's fsync time, and compares it with other brokers using the rules in
+ * slow-disk-detection-rules.ts.
+ */
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { LogDirectory } from "../../log/directory/log-directory.js";
+import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
+import {
+  nextSpeed,
+  NORMAL,
+  WINDOW_MS,
+  type DiskSpeed,
+  type SlowDisk,
+  type SyncWindow,
+} from "./slow-disk-detection-rules.js";
+
+/**
+ * How long a measurement stays valid. It is shorter than the time needed to declare a disk slow, so that an idle
+ * broker's last fsync is not enough evidence against another disk.
+ */
+const MEASUREMENT_LIFE_MS = 3 * WINDOW_MS;
+const PROBE_FILE = "kontiki-probe";
+const PROBE_BYTES = 4096;
+const PROBE_SYNCS = 2;
+
+interface Watched {
+  speed: DiskSpeed;
+  last: { readonly syncMs: number; readonly atMs: number } | null;
+  probe: Promise<unknown> | null;
+}
+
+export class SlowDisks {
+  readonly #watched = new WeakMap<LogDirectory, Watched>();
+  #timer: Timer | null = null;
+
+  /** @param onChange called when a disk becomes slow or normal, or when the set of faster brokers grows */
+  constructor(
+    readonly world: World,
+    readonly parts: Pick<ReplicaManagerParts, "coordination" | "directories" | "nodeId">,
+    readonly onChange: () => void,
+  ) {}
+
+  start(): void {
+    const dueMs = this.world.clock.nowMs() + WINDOW_MS;
+    this.#timer = this.world.clock.after(WINDOW_MS, () => {
+      this.#endWindow(dueMs);
+      this.start();
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    for (const directory of this.parts.directories.online) await this.#of(directory).probe;
+  }
+
+  slow(directory: LogDirectory): SlowDisk | null {
+    const { speed } = this.#of(directory);
+    return speed.name === "slow" ? speed : null;
+  }
+
+  /** The directory's fsync time, or null if it has not synced recently. */
+  syncMs(directory: LogDirectory): number | null {
+    const { last } = this.#of(directory);
+    return last !== null && this.world.clock.nowMs() - last.atMs < MEASUREMENT_LIFE_MS ? last.syncMs : null;
+  }
+
+  /**
+   * The fsync time that other brokers compare against. The slowest disk is reported, so that no disk counts as slow
+   * when all brokers have the same mix of disks.
+   */
+  get slowestMs(): number | null {
+    const times = this.parts.directories.online.flatMap((directory) => this.syncMs(directory) ?? []);
+    return times.length === 0 ? null : Math.max(...times);
+  }
+
+  #of(directory: LogDirectory): Watched {
+    let watched = this.#watched.get(directory);
+    if (watched === undefined) this.#watched.set(directory, (watched = { speed: NORMAL, last: null, probe: null }));
+    return watched;
+  }
+
+  #endWindow(dueMs: number): void {
+    const nowMs = this.world.clock.nowMs();
+    const shared = { nowMs, loopDelayMs: nowMs - dueMs, peers: this.#peers() };
+    for (const directory of this.parts.directories.online) {
+      const watched = this.#of(directory);
+      const before = watched.speed;
+      const syncMs = directory.services.pacer.syncTimes.take(WINDOW_MS);
+      if (syncMs !== null) watched.last = { syncMs, atMs: nowMs };
+      const speed = (watched.speed = nextSpeed(before, { ...shared, syncMs }));
+      if (speed.name !== before.name) this.#log(directory, speed);
+      if (fasterCount(speed) !== fasterCount(before)) this.onChange();
+      if (speed.name === "slow" && watched.probe === null) this.#startProbe(directory, watched);
+    }
+  }
+
+  #peers(): SyncWindow["peers"] {
+    const { coordination, nodeId } = this.parts;
+    const isPeer = (id: NodeId) => id !== nodeId && coordination.image.broker(id)?.fenced === false;
+    return (coordination.peers.relayed ?? []).flatMap(({ from: id, syncMs }) =>
+      syncMs !== null && isPeer(id) ? { id, syncMs } : [],
+    );
+  }
+
+  /**
+   * Measures a slow disk with a test write. Follower traffic normally provides measurements, but if producers pause,
+   * only the probe can show that the disk has recovered.
+   */
+  #startProbe(directory: LogDirectory, watched: Watched): void {
+    const { directories } = this.parts;
+    const probe = directories.attend(directory, this.#probe(directory));
+    watched.probe = probe.then(() => (watched.probe = null));
+    this.world.own(watched.probe, "probing a slow disk");
+  }
+
+  async #probe({ disk, path, services }: LogDirectory): Promise<void> {
+    const { clock } = this.world;
+    if (services.diskSpace.isFull) return;
+    const beganMs = clock.nowMs();
+    try {
+      await writeFileAtomically(disk, `${path}/${PROBE_FILE}`, new Uint8Array(PROBE_BYTES));
+      services.pacer.syncTimes.add((clock.nowMs() - beganMs) / PROBE_SYNCS);
+      await disk.unlink(`${path}/${PROBE_FILE}`);
+    } catch (error) {
+      if (!isFull(error) && !(error instanceof DiskFault && error.code === "crowded")) throw error;
+    }
+  }
+
+  #log({ path }: LogDirectory, speed: DiskSpeed): void {
+    const { logger } = this.world;
+    if (speed.name === "normal")
+      return logger.info({ event: "disk-recovered", path }, "disk is no longer slow: its replicas rejoin the ISR");
+    logger.warn(
+      { event: "disk-degraded", path, syncMs: Math.round(speed.syncMs), otherBrokersMs: Math.round(speed.peerMs) },
+      "disk is much slower than those of other brokers: its replicas give up leadership, and leave the ISR where enough others remain. Check the disk and other processes that use it",
+    );
+  }
+}
+
+function fasterCount(speed: DiskSpeed): number {
+  return speed.name === "slow" ? speed.faster.length : 0;
+}

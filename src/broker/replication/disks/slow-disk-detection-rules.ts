@@ -1,0 +1,105 @@
+/**
+ * Decides whether a disk is persistently much slower than the disks of other brokers. Pure; fsync-latency-monitor.ts
+ * measures.
+ *
+ *   normal ──5 slow windows, no fast one──▶ slow ──6 fast windows, no slow one; doubled after each relapse──▶ normal
+ *
+ * The thresholds for slow and fast windows differ by a factor of two. A window in between counts for neither, so that a
+ * disk near a threshold keeps its state, and an outlier does not restart the count.
+ */
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { FAST_SYNC_MS } from "../../../controller/coordination/peer-health-reports.js";
+
+export const WINDOW_MS = 5_000;
+const SLOW = { fromMs: 2 * FAST_SYNC_MS, ratio: 8, windows: 5 };
+const FAST = { ratio: 4, windows: 6, windowsMax: 384 };
+/** A disk that becomes slow again within this time may only have looked fast because it had less load. */
+const RELAPSE_MS = 60 * 60_000;
+
+export interface SyncWindow {
+  readonly nowMs: number;
+  /** The disk's fsync time; null if no fsync ended in the window. */
+  readonly syncMs: number | null;
+  /** The delay of the event loop, which is part of every measured fsync. */
+  readonly loopDelayMs: number;
+  /** The fsync times of the other brokers that have synced recently. */
+  readonly peers: readonly { readonly id: NodeId; readonly syncMs: number }[];
+}
+
+export interface NormalDisk {
+  readonly name: "normal";
+  /** Slow windows since the last fast one. */
+  readonly windows: number;
+  /** The last recovery, and the number of fast windows that it took. */
+  readonly recovery: { readonly atMs: number; readonly windows: number } | null;
+}
+
+export interface SlowDisk {
+  readonly name: "slow";
+  /** The number of fast windows so far. The disk is normal again when this reaches `windowsNeeded`. */
+  readonly windows: number;
+  readonly windowsNeeded: number;
+  /** The latest slow fsync time, and the latest median of the other brokers. */
+  readonly syncMs: number;
+  readonly peerMs: number;
+  /** Brokers whose disks have been much faster. The list only grows, so that no replica's condition flaps. */
+  readonly faster: readonly NodeId[];
+}
+
+export type DiskSpeed = NormalDisk | SlowDisk;
+
+export const NORMAL: DiskSpeed = { name: "normal", windows: 0, recovery: null };
+
+export function nextSpeed(speed: DiskSpeed, window: SyncWindow): DiskSpeed {
+  const { syncMs } = window;
+  if (syncMs === null) return speed;
+  return speed.name === "normal" ? afterNormal(speed, syncMs, window) : afterSlow(speed, syncMs, window);
+}
+
+function afterNormal(speed: NormalDisk, syncMs: number, window: SyncWindow): DiskSpeed {
+  const peerMs = medianMs(window);
+  if (isFast(syncMs, peerMs ?? 0)) return { ...speed, windows: 0 };
+  if (peerMs === null || !isMuchSlower(syncMs, peerMs, window)) return speed;
+  if (speed.windows + 1 < SLOW.windows) return { ...speed, windows: speed.windows + 1 };
+  const { recovery } = speed;
+  const isRelapse = recovery !== null && window.nowMs - recovery.atMs < RELAPSE_MS;
+  const windowsNeeded = isRelapse ? Math.min(FAST.windowsMax, 2 * recovery.windows) : FAST.windows;
+  return { name: "slow", windows: 0, windowsNeeded, syncMs, peerMs, faster: fasterPeers(syncMs, window) };
+}
+
+function afterSlow(speed: SlowDisk, syncMs: number, window: SyncWindow): DiskSpeed {
+  const peerMs = medianMs(window) ?? speed.peerMs;
+  if (isMuchSlower(syncMs, peerMs, window)) {
+    const faster = [...new Set([...speed.faster, ...fasterPeers(syncMs, window)])];
+    // Even a healthy disk has a slow window now and then, which must not restart a long observation.
+    return { ...speed, windows: Math.max(0, speed.windows - FAST.windows), syncMs, peerMs, faster };
+  }
+  if (!isFast(syncMs, peerMs)) return speed;
+  if (speed.windows + 1 < speed.windowsNeeded) return { ...speed, windows: speed.windows + 1, peerMs };
+  return { name: "normal", windows: 0, recovery: { atMs: window.nowMs, windows: speed.windowsNeeded } };
+}
+
+function isFast(syncMs: number, peerMs: number): boolean {
+  return syncMs < FAST_SYNC_MS || syncMs < FAST.ratio * peerMs;
+}
+
+function isMuchSlower(syncMs: number, peerMs: number, { loopDelayMs }: SyncWindow): boolean {
+  return syncMs >= SLOW.fromMs && syncMs >= SLOW.ratio * Math.max(peerMs, loopDelayMs);
+}
+
+function fasterPeers(syncMs: number, window: SyncWindow): readonly NodeId[] {
+  return window.peers.flatMap((peer) => (isMuchSlower(syncMs, peer.syncMs, window) ? peer.id : []));
+}
+
+/** The upper median: more than half of the peers are at least this fast. */
+function medianMs({ peers }: SyncWindow): number | null {
+  return peers.map(({ syncMs }) => syncMs).sort((a, b) => a - b)[peers.length >> 1] ?? null;
+}
+
+/**
+ * Whether most other replicas of a partition are on faster disks. A busy partition can saturate the disks of all its
+ * replicas. Each is then slower than the rest of the cluster, but removing one from the ISR would gain nothing.
+ */
+export function isSlowAmong({ faster }: SlowDisk, others: readonly NodeId[]): boolean {
+  return 2 * others.filter((id) => faster.includes(id)).length > others.length;
+}

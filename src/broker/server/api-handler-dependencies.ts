@@ -1,0 +1,63 @@
+/** The parts of the broker that API handlers use. src/node creates them. */
+import type { BufferPool } from "../../platform/base/buffer-pool.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
+import type { GroupCoordinator } from "../groups/coordinator.js";
+import type { RegistryRouter } from "../schemas/route-requests-to-leader.js";
+import type { Persister } from "../share/persister.js";
+import type { SharePartitions } from "../share/share-partitions.js";
+import type { ShareCoordinator } from "../share/state/coordinator.js";
+import type { TransactionCoordinator } from "../transactions/coordinator.js";
+import type { Authorizer } from "./authorizer.js";
+import type { ClusterEvents } from "./events/collect-from-all-nodes.js";
+import type { FetchSessions } from "./fetch/sessions.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import type { BrokerSettings } from "./broker-settings-view.js";
+import type { AutoTopicCreation } from "./auto-create.js";
+import type { Admission } from "./delay-requests-until-ready.js";
+import type { ClientMemory } from "./memory/shared-connection-memory-pool.js";
+import type { Reporting } from "./metrics/build-and-metrics-types.js";
+import type { PeerLinks } from "./peers/peer-links.js";
+import type { ProducerIds } from "./producer-ids.js";
+import type { ClientQuotas } from "./quotas/client-quotas.js";
+import type { RequestTimes } from "./request-latency-histograms.js";
+import type { Authenticator } from "./sasl/authenticator.js";
+import type { ClientTelemetry } from "./telemetry/client-telemetry.js";
+import type { Tracing } from "./trace/slowest-request-recorder.js";
+
+export interface BrokerServices {
+  readonly world: World;
+  readonly nodeId: NodeId;
+  readonly settings: BrokerSettings;
+  readonly coordination: Coordination;
+  readonly admission: Pick<Admission, "isOpen" | "wait">;
+  readonly authorizer: Authorizer;
+  /** For listeners with SASL. */
+  readonly authenticator: Authenticator;
+  readonly replicas: ReplicaManager;
+  readonly fetchSessions: FetchSessions;
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly share: SharePartitions;
+  readonly shareState: ShareCoordinator;
+  readonly persister: Persister;
+  readonly schemas: Pick<RegistryRouter, "call" | "handleLocally">;
+  readonly producerIds: ProducerIds;
+  readonly peers: Pick<PeerLinks, "linkState">;
+  readonly autoCreation: AutoTopicCreation;
+  readonly quotas: ClientQuotas;
+  readonly telemetry: ClientTelemetry;
+  readonly events: ClusterEvents;
+  readonly times: RequestTimes;
+  readonly tracing: Tracing;
+  readonly reporting: Reporting;
+  readonly memory: ClientMemory;
+  /** Memory for large requests. */
+  readonly frames: BufferPool;
+}
+
+/** The services that Fetch needs. */
+export type FetchServices = Pick<BrokerServices, "world" | "replicas" | "coordination" | "fetchSessions" | "quotas"> & {
+  readonly settings: Pick<BrokerSettings, "number" | "flag">;
+};

@@ -1,0 +1,77 @@
+/** The options of `kontiki compare`. */
+import type { CompareOptions } from "../../testing/lab/compare/raft-zookeeper-benchmark.js";
+import { FAULTS, type Fault } from "../../testing/lab/compare/experiments/fault-list.js";
+import { FAULT_ARMS, METRICS, type MetricId } from "../../testing/lab/compare/benchmark-result-types.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { VERSION } from "../../client/connection/version.js";
+
+export interface CompareGiven {
+  readonly arms?: readonly string[];
+  readonly zookeeper: string;
+  /** "3", or "5-12" */
+  readonly rounds?: string;
+  readonly profile: CompareOptions["profile"];
+  readonly metrics?: readonly string[];
+  readonly faults?: readonly string[];
+  readonly kills?: string;
+  readonly full?: boolean;
+}
+
+const ROUNDS = { quick: "2", full: "5-12" };
+
+/** @throws UsageError */
+export function compareOptions(given: CompareGiven): CompareOptions {
+  const isFull = given.full === true;
+  const zookeeper = given.arms?.includes("zookeeper") === true && given.zookeeper === "none" ? "auto" : given.zookeeper;
+  const usual = FAULT_ARMS.filter((arm) => arm !== "zookeeper" || zookeeper !== "none").filter(
+    (arm) => arm !== "raft-separate" || isFull || given.faults !== undefined,
+  );
+  const arms = given.arms === undefined ? usual : given.arms.map((name) => oneOf(FAULT_ARMS, name, "--arms"));
+  if (arms.length < 2)
+    throw new UsageError(
+      "--arms: list at least two configurations; a configuration listed twice is compared with itself",
+    );
+  const metrics = given.metrics?.map((name): MetricId => oneOf(METRIC_IDS, name, "--metrics")) ?? null;
+  const hasFaults = given.faults !== undefined || (metrics === null && given.kills === undefined);
+  if (given.arms?.includes("raft-separate") === true && !hasFaults)
+    throw new UsageError(
+      "--arms: raft-separate is only used in fault benchmarks; add --faults, or remove raft-separate",
+    );
+  if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
+  return {
+    arms,
+    ...readRounds(given.rounds ?? (isFull ? ROUNDS.full : ROUNDS.quick)),
+    isRepeated: given.rounds !== undefined,
+    profile: given.profile,
+    isFull,
+    metrics,
+    faults: readFaults(given.faults ?? []),
+    kills: given.kills === undefined ? 0 : readKills(given.kills),
+    version: VERSION,
+  };
+}
+
+function readRounds(text: string): Pick<CompareOptions, "minRounds" | "rounds"> {
+  const [, min = "0", max = min] = /^(\d{1,4})(?:-(\d{1,4}))?$/.exec(text) ?? [];
+  const [minRounds, rounds] = [Number(min), Number(max)];
+  if (minRounds >= 1 && rounds >= minRounds) return { minRounds, rounds };
+  throw new UsageError(`--rounds: must be a number, or a range such as ${ROUNDS.full}`);
+}
+
+function readFaults(names: readonly string[]): readonly Fault[] {
+  const ids = names.map((name) => oneOf(["all", ...FAULTS.map(({ id }) => id)], name, "--faults"));
+  return FAULTS.filter(({ id }) => ids.includes(id) || ids.includes("all"));
+}
+
+function readKills(text: string): number {
+  if (/^[1-9]\d{0,2}$/.test(text)) return Number(text);
+  throw new UsageError("--kills: must be a number from 1 to 999");
+}
+
+const METRIC_IDS = METRICS.map(({ id }) => id);
+
+function oneOf<Name extends string>(names: readonly Name[], text: string, option: string): Name {
+  const found = names.find((name) => name === text);
+  if (found === undefined) throw new UsageError(`${option}: ${text} is not one of ${names.join(", ")}`);
+  return found;
+}

@@ -1,0 +1,122 @@
+/**
+ * `kontiki compare`: runs the benchmarks, prints a table and writes the reports. Stops its processes and removes its
+ * temporary directories at the end.
+ */
+import { openLog } from "../../platform/host/logging/logger.js";
+import {
+  errorColumns,
+  exit,
+  onStopSignal,
+  onUncaughtError,
+  overwriteLine,
+  print,
+  printError,
+  readTextFile,
+  writeTextFile,
+} from "../../platform/host/process/args-env-stdio.js";
+import { NO_RPC } from "../../platform/host/rpc/no-rpc.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary-directories.js";
+import { makeWorld } from "../../platform/host/create-real-world.js";
+import { Comparison, type CompareOptions } from "../../testing/lab/compare/raft-zookeeper-benchmark.js";
+import { reportPage } from "../../testing/lab/compare/report/html-page.js";
+import { readResults } from "../../testing/lab/compare/report/read-results.js";
+import type { Results } from "../../testing/lab/compare/benchmark-result-types.js";
+import { summaryTable } from "../../testing/lab/compare/terminal-report.js";
+import { UserError, traceOf } from "../../client/cluster/errors.js";
+import { withProgress } from "../output/progress-line.js";
+import { noteDuring } from "../../tools/common/prompts-and-progress.js";
+import { durationText } from "../../platform/format/durations.js";
+
+export interface Outputs {
+  readonly json?: boolean;
+  /** The path of the HTML report. */
+  readonly report?: string;
+  /** A file with the raw results, for `replay`. */
+  readonly out?: string;
+}
+
+const INTERRUPTED = 130;
+
+export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
+  const results = await measure(options, outputs);
+  if (results === null) throw new UserError("nothing could be measured; see the notes for the cause");
+  show(results, outputs);
+}
+
+export function replay(file: string, outputs: Outputs): void {
+  const text = readTextFile(file);
+  if (text === null) throw new UserError(`--replay ${file}: no such file`);
+  const results = readResults(text);
+  if ("wrong" in results) throw new UserError(`--replay: ${file} ${results.wrong}`);
+  show(results, outputs);
+}
+
+function show(results: Results, { json, report, out }: Outputs): void {
+  if (out !== undefined) writeTextFile(out, `${JSON.stringify(results)}\n`);
+  if (report !== undefined) writeTextFile(report, reportPage(results));
+  print(json ? `${JSON.stringify(results, null, 2)}\n` : `${summaryTable(results)}\n`);
+  for (const file of [out, report]) if (file !== undefined) printError(`written: ${file}\n`);
+}
+
+/** Runs the benchmarks. On Ctrl-C, prints the partial results. @returns null if there are no results */
+async function measure(options: CompareOptions, outputs: Outputs): Promise<Results | null> {
+  const directory = await makeTemporaryDirectory("kontiki-compare-");
+  const world = makeWorld({
+    root: directory,
+    syncClass: "data",
+    rpc: NO_RPC,
+    log: openLog({ level: "silent", write: () => undefined }),
+    onHalt: ({ reason, cause }) => {
+      if (cause !== undefined) failed(reason, cause);
+    },
+  });
+  let results: Results | null = null;
+  let text = "";
+  let untilMs = 0;
+  const comparison = new Comparison(world, directory, options, {
+    onProgress({ what, done, steps, leftMs }) {
+      text = `${done + 1} of ${steps}: ${what}`;
+      untilMs = world.clock.nowMs() + leftMs;
+    },
+    onFound: (results) => {
+      // Save partial results in case the machine crashes.
+      if (outputs.out !== undefined) writeTextFile(outputs.out, `${JSON.stringify(results)}\n`);
+    },
+    onNote: (note) => {
+      if (errorColumns() !== null) overwriteLine("stderr", "");
+      printError(`note: ${note}\n`);
+    },
+  });
+  let isEnding = false;
+  const end = async (code: number): Promise<void> => {
+    if (isEnding) return;
+    isEnding = true;
+    try {
+      await comparison.stop();
+      await removeDirectory(directory);
+      if (comparison.results !== null) show(comparison.results, outputs);
+    } catch (error) {
+      printError(`kontiki: ${String(error)}\n`); // the process ends in any case
+    }
+    exit(code);
+  };
+  const failed = (what: string, cause: unknown): void => {
+    printError(`kontiki: ${what}: ${traceOf(cause)}\n`);
+    void end(1);
+  };
+  onUncaughtError((error) => failed("uncaught exception", error));
+  onStopSignal(() => void end(INTERRUPTED));
+  try {
+    const left = () => durationText(untilMs - world.clock.nowMs());
+    await withProgress((line) =>
+      noteDuring(comparison.run(), world.clock, line, () => (text === "" ? null : `${text}, ${left()} left`)),
+    );
+  } finally {
+    if (isEnding) await new Promise(() => undefined); // the process is about to exit
+    await comparison.stop();
+    results = comparison.results; // must be read before `halt` stops the clock
+    world.halt("done");
+    await removeDirectory(directory);
+  }
+  return results;
+}

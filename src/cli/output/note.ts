@@ -1,6 +1,0 @@
-/** Prints messages to standard error, so that standard output contains only the result. */
-import { printError } from "../../platform/host/process/process.js";
-import { filterMessage } from "../../platform/host/process/message-filter.js";
-
-export const printLine = (text: string): void => printError(`${filterMessage(text)}\n`);
-export const note = (text: string): void => printLine(`note: ${text}`);

@@ -1,0 +1,184 @@
+/**
+ * A broker's interface to cluster coordination. broker-session-client.ts implements it for both Raft and ZooKeeper
+ * mode. Raft concepts such as terms and voters appear only in the optional `quorum` member.
+ *
+ * Metadata positions and broker epochs are opaque to callers, which may only store them, forward them, and compare them
+ * for equality.
+ */
+import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { ClusterImage } from "../metadata/image-implementation.js";
+import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image-interfaces.js";
+import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
+import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
+import type { ProducerIdBlock } from "./decide/producer-ids.js";
+import type { PeerReports } from "./peer-health-reports.js";
+import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
+import type { QuorumAdministration } from "./quorum-administration.js";
+import type { Reporter } from "./quorum-status-report.js";
+
+export interface Coordination {
+  /**
+   * Opens the session: registers the broker, sends heartbeats, and renews the lease. After a session loss it registers
+   * again, retrying indefinitely. The broker epoch changes only if the controller has fenced or removed the broker.
+   */
+  start(broker: BrokerRegistration): void;
+  /** The epoch of the current registration, or null before the first registration. */
+  readonly brokerEpoch: bigint | null;
+  /** True while the broker is unfenced and its lease from the last successful heartbeat has not expired. */
+  readonly leased: boolean;
+  /**
+   * True while no other broker can have taken over this broker's partitions. Group coordinators check this before
+   * serving reads, because a deposed coordinator would return stale offsets.
+   */
+  readonly undisputed: boolean;
+  /**
+   * True while so many controllers refuse connections that no partition leader can be elected. This is only a hint, and
+   * safety does not depend on it.
+   */
+  readonly isQuorumDown?: boolean;
+  /** The active controller's node id, for DescribeCluster and logs, or null if unknown. */
+  readonly controller: NodeId | null;
+  /**
+   * A message that describes the current problem in reaching or following the controller, or null if there is none. The
+   * lease may remain valid for a while despite a problem.
+   */
+  readonly awaits: string | null;
+
+  /** The latest metadata image. It is empty until the first metadata arrives. */
+  readonly image: ClusterImage;
+  /** The listener is called after each applied metadata batch, in order. `previous` is null in the first call. */
+  onImage(listener: (image: MetadataImage, previous: MetadataImage | null, changes: ImageChanges) => void): void;
+  /** The listener is called when the broker is registered, fenced or unfenced, and when the session is lost. */
+  onSession(listener: (state: SessionState) => void): void;
+
+  /**
+   * Changes ISRs by compare-and-set (KIP-497), and returns one outcome per change, in order. The caller retries if an
+   * outcome is unknown.
+   */
+  alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]>;
+  /**
+   * Reports local replicas whose disk is slow, full, failed or healthy again. The outcome appears in the metadata.
+   * Controllers of older builds ignore the report.
+   */
+  reportConditions(reports: readonly ConditionReport[]): Promise<void>;
+  /** False if the controller runs an older build, in which case the disk conditions in the metadata may be stale. */
+  readonly keepsConditions: boolean;
+  /** What this broker and the others observe about their disks and connections. */
+  readonly peers: PeerReports;
+  /** Allocates a block of producer ids to this broker. */
+  allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Rejection>;
+  /** Sends an admin command to the active controller. After REQUEST_TIMED_OUT, the outcome is unknown. */
+  admin(command: AdminCommand, deadlineMs: number): Promise<AdminReply>;
+  /**
+   * Confirms with the controller that this broker's registration and lease are valid, and waits for the local image to
+   * catch up. On success, the partition leadership in the image is current.
+   */
+  confirmLease(deadlineMs: number): Promise<boolean>;
+
+  /** Returns a token that authenticates replica connections to broker `to`. See metadata/inter-broker-auth-token.ts. */
+  sessionToken(to: NodeId): string | null;
+  /** Whether the token proves that the peer is broker `from` at that broker epoch. */
+  checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean;
+
+  /**
+   * Reports replicas that lost data, so that the controller removes them from the ISR and ELR. The report is part of
+   * registration, so a registered broker registers again, and is not unfenced until then.
+   */
+  reportLost(partitions: readonly TopicIdPartition[]): void;
+
+  /**
+   * Reports log end offsets for partitions without an eligible leader (empty ISR and ELR). Once all replicas have
+   * reported, the controller elects the replica with the largest (last epoch, end offset), rather than the first to
+   * return. Reports are resent in each session, and a later report for a partition replaces the earlier one. An empty
+   * log has epoch -1 and end offset 0.
+   */
+  reportEnds(partitions: readonly LogEnd[]): void;
+
+  /** This broker's controlled shutdown. */
+  readonly shutdown: ControlledShutdown;
+  /** Administers the Raft quorum. Null in ZooKeeper mode. */
+  readonly quorum: QuorumAdministration | null;
+  /** Reports the state of the quorum or of ZooKeeper, for the console's diagrams. */
+  readonly membership?: Reporter;
+
+  /** Ends the session. */
+  close(): Promise<void>;
+}
+
+export interface TopicIdPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}
+
+export interface ConditionReport extends TopicIdPartition {
+  readonly condition: Exclude<ReplicaCondition, "slow">;
+  /** Qualifies "online". This is a separate field, because older controllers cannot store an unknown condition. */
+  readonly isSlow?: true;
+  /**
+   * The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts.
+   */
+  readonly hasLog?: true;
+}
+
+/** A replica's last leader epoch and log end offset. */
+export interface LogEnd extends TopicIdPartition {
+  readonly lastEpoch: number;
+  readonly end: number;
+}
+
+export type SessionState = "registering" | "fenced" | "active" | "lost" | "stopping";
+
+export interface BrokerRegistration {
+  /** The cluster id stored on the broker's disk, or empty for a new disk. A different cluster's id is rejected. */
+  readonly clusterId: string;
+  readonly nodeId: NodeId;
+  readonly incarnation: Uuid;
+  readonly directories: readonly Uuid[];
+  readonly listeners: readonly ListenerImage[];
+  readonly nodePort: { readonly host: string; readonly port: number };
+  readonly rack: string | null;
+  /**
+   * The broker's heap size. It limits the broker's replica count, and the amount of state that other brokers accept.
+   */
+  readonly heapBytes?: number;
+  /** Whether the broker's static configuration cordons it, which excludes it from new partitions. */
+  readonly cordoned?: boolean;
+  /** The paths of `directories`, which the controller compares with a dynamic `cordoned.log.dirs`. */
+  readonly logDirs?: readonly string[];
+  /** Explains why the ACLs could be bypassed through unprotected controllers. If set, a new cluster does not start. */
+  readonly exposed?: string;
+  readonly previousBrokerEpoch: bigint; // -1n if unknown
+  readonly cleanShutdown: boolean;
+}
+
+export interface IsrChange {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly leaderEpoch: Epoch;
+  readonly partitionEpoch: number;
+  readonly isr: readonly { readonly id: NodeId; readonly brokerEpoch: bigint }[];
+  readonly recovered: boolean; // true ends the leader's RECOVERING state
+  /** The leader resigns in favour of this replica, and `isr` is unchanged. Controllers of older builds ignore it. */
+  readonly successor?: NodeId;
+}
+
+export type IsrOutcome =
+  | {
+      readonly ok: true;
+      readonly leader: NodeId | null;
+      readonly leaderEpoch: Epoch;
+      readonly partitionEpoch: number;
+      readonly isr: readonly NodeId[];
+    }
+  | {
+      readonly ok: false;
+      readonly error:
+        | "FENCED_LEADER_EPOCH"
+        | "INVALID_UPDATE_VERSION"
+        | "INELIGIBLE_REPLICA"
+        | "UNKNOWN_TOPIC_ID"
+        | "STALE_BROKER_EPOCH"
+        | "NOT_CONTROLLER"
+        | "INVALID_REQUEST"
+        | "REQUEST_TIMED_OUT";
+    };

@@ -1,0 +1,176 @@
+/** This node's view of the quorum as plain data, including an explanation if there is no leader. */
+import { nodeId, type NodeId } from "../../platform/base/branded-id-types.js";
+import { type MissingNode, missingNodesText } from "../../platform/world/unreachable-nodes-message.js";
+import {
+  NO_CLUSTER_PREFIX,
+  NO_CLUSTER_YET,
+  QUORUM_PREFIX,
+  WAITING_FOR,
+} from "../../platform/base/stable-error-message-phrases.js";
+import type { Raft } from "./core/state.js";
+import type { Identity } from "./store/meta-properties.js";
+import { isLearner, isVoter } from "./membership-codec-and-majority.js";
+import type { MemberStatus, QuorumConfig, QuorumStatus, Electorate } from "./quorum-interfaces.js";
+import { memberKey, type Index, type Member, type MemberKey } from "./types.js";
+import type { Hello } from "./wire.js";
+
+export interface Seen {
+  readonly raft: Raft | null;
+  readonly identity: Identity;
+  readonly config: Pick<QuorumConfig, "peers" | "controllerAt" | "mayBootstrap" | "reads">;
+  readonly applied: Index;
+  /** Why no cluster can be bootstrapped or joined. */
+  readonly bootstrapConflict: string | null;
+  readonly absent: readonly MissingNode[];
+  readonly heard: ReadonlyMap<NodeId, Hello>;
+  /** Members whose processes have ended. */
+  readonly gone: ReadonlySet<MemberKey>;
+  readonly nowMs: number;
+  readonly wallMs: number;
+}
+
+export function describeQuorum(seen: Seen): QuorumStatus {
+  const { raft } = seen;
+  const { clusterId, nodeId, directoryId } = seen.identity;
+  const awaits = missingLeaderReason(seen);
+  const common = { clusterId, nodeId, directoryId, notes: notesOf(seen, awaits), awaits };
+  if (raft === null) {
+    return {
+      ...common,
+      role: "founding",
+      standing: "none",
+      term: 0,
+      leader: null,
+      commitIndex: 0,
+      appliedIndex: 0,
+      lastIndex: 0,
+      logStart: 1,
+      voters: [],
+      learners: [],
+      repairing: false,
+      electorate: electorateOf(seen),
+    };
+  }
+  const { members } = raft.log;
+  return {
+    ...common,
+    role: raft.role.name === "prospective" ? "candidate" : raft.role.name,
+    standing: isVoter(members, raft.key) ? "voter" : isLearner(members, raft.key) ? "learner" : "none",
+    term: raft.term,
+    leader: idOf(raft.leader),
+    commitIndex: raft.commit,
+    appliedIndex: seen.applied,
+    lastIndex: raft.log.last.index,
+    logStart: raft.log.base.index + 1,
+    voters: members.voters.map((voter) => memberStatus(raft, voter, seen)),
+    learners: members.learners.map((learner) => memberStatus(raft, learner, seen)),
+    repairing: raft.repair !== null,
+    behindMs: raft.role.name === "leader" ? 0 : seen.nowMs - raft.caughtUpMs,
+    ...(raft.leader === null ? { electorate: electorateOf(seen) } : {}),
+  };
+}
+
+function memberStatus(raft: Raft, member: Member, { nowMs, wallMs, config, heard, gone }: Seen): MemberStatus {
+  const { id, directoryId, host, port } = member;
+  const own = memberKey(member) === raft.key;
+  const progress = raft.role.name === "leader" ? raft.role.progress.get(memberKey(member)) : undefined;
+  const reads = own ? config.reads : heard.get(id)?.reads;
+  const wall = (atMs: number | undefined) =>
+    own ? wallMs : atMs === undefined || atMs === -Infinity ? -1 : Math.round(wallMs - (nowMs - atMs));
+  return {
+    id,
+    directoryId,
+    host,
+    port,
+    matchIndex: own ? raft.writing.durable : (progress?.match ?? 0),
+    reportedIndex: own ? raft.writing.durable : (progress?.reported ?? 0),
+    lastContactMs: wall(progress?.heardMs),
+    lastSignMs: wall(progress?.lastContactMs),
+    lastCaughtUpMs: wall(progress?.caughtUpMs),
+    ...(reads === undefined || reads === 0 ? {} : { reads }),
+    ...(gone.has(memberKey(member)) ? { gone: true } : {}),
+  };
+}
+
+function notesOf(
+  { raft, config: { peers, controllerAt }, heard, identity }: Seen,
+  awaits: string | null,
+): readonly string[] {
+  if (raft === null) return awaits === null ? [] : [awaits];
+  const notes: string[] = [];
+  const { voters, learners } = raft.log.members;
+  if (raft.repair !== null)
+    notes.push(
+      "this node's metadata log is corrupt: the node does not vote until it has fetched the entries that may be missing",
+    );
+  if (raft.stalled) notes.push("the disk of this node has stalled");
+  for (const learner of learners) {
+    if (learner.replaces !== undefined)
+      notes.push(
+        `node ${learner.id} rejoined with a different disk (${learner.directoryId}, previously ${learner.replaces}): it is a non-voting learner, and is promoted to voter automatically once it stays caught up`,
+      );
+  }
+  if (voters.length > 0 && controllerAt === undefined) {
+    // With an address template, the voters are expected to differ from the configuration.
+    const differing = [
+      ...peers.filter((peer) => !voters.some((voter) => voter.id === peer.id)),
+      ...voters.filter((voter) => !peers.some((peer) => peer.id === voter.id)),
+    ];
+    for (const { id } of differing)
+      notes.push(
+        `node ${id} ${voters.some((voter) => voter.id === id) ? "is a voter, but is not in controller.quorum.voters" : "is in controller.quorum.voters, but is not a voter"}`,
+      );
+  }
+  for (const hello of heard.values()) {
+    if (hello.clusterId !== "" && hello.clusterId !== identity.clusterId)
+      notes.push(`node ${hello.nodeId} belongs to another cluster, ${hello.clusterId}`);
+  }
+  return notes;
+}
+
+export function idOf(key: MemberKey | null): NodeId | null {
+  return key === null ? null : nodeId(Number(key.split("/")[0]));
+}
+
+/** The message for when all expected nodes are connected, but their disks are empty. */
+const NO_KNOWN_CLUSTER =
+  'no reachable node belongs to a cluster. For a new cluster, start with kontiki.quorum.found=true. For an existing cluster, the disk with its metadata is missing: reattach that disk to a node, or see "kontiki quorum recover"';
+
+/** @returns null while there is a leader */
+export function missingLeaderReason({ raft, identity, config, bootstrapConflict, heard, absent }: Seen): string | null {
+  const { peers, mayBootstrap = true } = config;
+  if (raft === null) {
+    if (bootstrapConflict !== null) return `${NO_CLUSTER_YET}: ${bootstrapConflict}`;
+    const founder = Math.min(...peers.map(({ id }) => id));
+    const missing = peers.filter(
+      ({ id }) =>
+        id !== identity.nodeId && (!heard.has(id) || (id === founder && absent.some((node) => node.id === id))),
+    );
+    const waiting = missing.map(
+      (peer): MissingNode => absent.find(({ id }) => id === peer.id) ?? { id: peer.id, address: peer, end: null },
+    );
+    if (!mayBootstrap)
+      return `${NO_CLUSTER_PREFIX}on this node yet, and bootstrapping is disabled (kontiki.quorum.found is false): ${waiting.length > 0 ? `the node can only join an existing cluster; ${WAITING_FOR} ${missingNodesText(waiting)}` : NO_KNOWN_CLUSTER}`;
+    if (waiting.length > 0)
+      return `${NO_CLUSTER_YET}: bootstrapping requires all ${peers.length} voters to be connected; ${WAITING_FOR} ${missingNodesText(waiting)}`;
+    return `${NO_CLUSTER_YET}: node ${founder} is bootstrapping it`;
+  }
+  if (raft.leader !== null) return null;
+  const { count, missing } = electorateOf({ raft, config, absent });
+  const present = count - missing.length;
+  const needed = Math.floor(count / 2) + 1;
+  if (present >= needed)
+    return `${QUORUM_PREFIX}has no leader: an election is in progress among ${present} of ${count} voters`;
+  return `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are required, but only ${present} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
+}
+
+function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {
+  const voters = raft?.log.members.voters ?? [];
+  // A new node uses the expected peers until it has fetched the log.
+  const electing: readonly { readonly id: number }[] = voters.length > 0 ? voters : peers;
+  return {
+    count: electing.length,
+    missing: absent.filter(({ id }) => electing.some((voter) => voter.id === id)),
+    isFounded: raft !== null,
+  };
+}

@@ -1,7 +1,0 @@
-/** The worker jobs of simulated nodes. None uses a dynamic import, whose timing a simulation cannot control. */
-import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
-import type { JobTable } from "../platform/world/world.js";
-import { formatOf } from "../protocol/schemas/formats.js";
-import { commonJobs } from "./common-jobs.js";
-
-export const jobs: JobTable = { ...commonJobs, [SCHEMA_JOB]: schemaJobOf(formatOf) };

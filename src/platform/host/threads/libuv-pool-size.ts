@@ -1,0 +1,5 @@
+/**
+ * Default size of libuv's thread pool. Half of it is for disks (libuv-pool-limiter.ts). Idle threads cost nothing
+ * measurable.
+ */
+export const POOL_THREADS = "32";

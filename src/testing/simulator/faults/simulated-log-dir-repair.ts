@@ -1,0 +1,81 @@
+/**
+ * A simulated human operator who restores offline log directories, as the broker's log message advises. Once the disk
+ * works again, the operator replaces the directory if it is empty, and otherwise restarts the node.
+ */
+import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
+import type { SimCluster } from "../cluster/cluster.js";
+import type { Incarnation, SimNode } from "../cluster/node.js";
+import { partitionsOf } from "../find-active-controller.js";
+import type { CorruptionTracker } from "./survivable-corruption-limit.js";
+
+/** The interval between the operator's attempts. */
+const RETRY_INTERVAL_MS = 5_000;
+
+export class Operator {
+  readonly #actedMs = new WeakMap<Incarnation, number>();
+
+  constructor(
+    readonly cluster: SimCluster,
+    readonly corruption: CorruptionTracker,
+  ) {}
+
+  /** Called periodically. */
+  look(): void {
+    const { sim, nodes } = this.cluster;
+    for (const node of nodes) {
+      const { current, machine, offlineLogDirs } = node;
+      const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + RETRY_INTERVAL_MS;
+      if (!isDue) continue;
+      if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
+      const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);
+      const { reads, writes, syncs } = machine.disk.faults;
+      if (path === undefined || [reads, writes, syncs].includes("fail")) continue;
+      this.#actedMs.set(current, sim.nowMs);
+      sim.at(sim.nowMs, () => this.#act(node, current, path));
+    }
+  }
+
+  /**
+   * Stands in for `kontiki topics give-up` when a wiped broker was the last eligible replica. The command also
+   * reassigns replicas and skips offsets, which the invariants forbid. Reporting a log that is shorter than any other
+   * elects the same leader, and the invariants still verify that no acknowledged record is lost.
+   */
+  #acceptLoss(node: SimNode, current: Incarnation): void {
+    const { sim } = this.cluster;
+    const services = current.broker?.services;
+    if (services === undefined || !node.isReady || !this.corruption.isCorrupt(node.id)) return;
+    const { coordination, replicas, nodeId } = services;
+    const isMissing = (p: PartitionImage) =>
+      replicas.replica(p.topicId, p.index) === undefined
+        ? replicas.offlineCount > 0
+        : lacksAwaitedDirectory(coordination.image, p, nodeId);
+    const ends = [...partitionsOf(coordination.image)]
+      .filter(([p]) => wasLastEligible(p, nodeId) && isMissing(p))
+      .map(([{ topicId, index }]) => ({ topicId, partition: index, lastEpoch: -1, end: -1 }));
+    if (ends.length === 0) return;
+    this.#actedMs.set(current, sim.nowMs);
+    sim.say(node.machine.name, () => "the operator accepts the loss of its last eligible replicas");
+    current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
+  }
+
+  #act(node: SimNode, current: Incarnation, path: string): void {
+    const { sim } = this.cluster;
+    const { machine } = node;
+    if (current.process.ended) return;
+    const directory = machine.disk.tree.find(path);
+    const isEmpty = directory?.kind === "directory" && directory.entries.size === 0;
+    if (isEmpty && !node.isReady) return; // the broker does not handle requests yet
+    sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
+    if (!isEmpty) return machine.crash();
+    const { broker } = current.worlds;
+    const replace = async () => {
+      const outcome = await current.broker?.services.replicas.replaceDirectory(path);
+      if (outcome?.ok !== false) return;
+      sim.say(machine.name, () => `the operator is refused: ${outcome.message}`);
+      this.#acceptLoss(node, current);
+    };
+    broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
+  }
+}

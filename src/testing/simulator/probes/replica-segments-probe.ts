@@ -1,0 +1,386 @@
+/** One replica on one node's disk: its written and its durable batches, read from the segment files. */
+import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
+import { readControlRecord } from "../../../protocol/records/control-records.js";
+import { eachRecord } from "../../../protocol/records/record-reader.js";
+import { type FileContent, PAGE_BYTES } from "../../sim-host/file-page-cache.js";
+import type { TreeNode } from "../../sim-host/file-tree.js";
+import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
+import type { JournalProbe } from "./journal-probe.js";
+import { Listeners } from "./event-emitter.js";
+import type { BatchFact, PartitionBatches } from "./partition-batches.js";
+import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./durable-record-tracker.js";
+
+/** Events for changes to any replica's files. */
+export class LogEvents {
+  /** Emitted when a batch is written that no replica had before. */
+  readonly onFirstWritten = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  /**
+   * Like `onFirstWritten`, but emitted once the batch's bytes can be read. It is not repeated if a node fetches or
+   * copies its own batch again.
+   */
+  readonly onFirstAdded = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  /** `before` is the previous batch; null for the first one. */
+  readonly onAdded = new Listeners<{
+    readonly replica: LogReplica;
+    readonly fact: BatchFact;
+    readonly before: BatchFact | null;
+  }>();
+  /** Emitted when a node truncates its log, with the removed batches in offset order. */
+  readonly onCut = new Listeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
+  /** Compaction replaced segments by a new one. */
+  readonly onCompacted = new Listeners<{
+    readonly replica: LogReplica;
+    readonly old: readonly SegmentBytes[];
+    readonly fresh: SegmentBytes;
+  }>();
+  readonly onConflict = new Listeners<{
+    readonly replica: LogReplica;
+    readonly known: BatchFact;
+    readonly text: string;
+  }>();
+}
+
+export interface SegmentBytes {
+  readonly base: number;
+  readonly bytes: Buffer;
+}
+
+/** No run reaches this leader epoch, so a larger value indicates corruption. */
+const EPOCHS_MAX = 65_536;
+
+export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFileEvents<BatchFact> {
+  /** Files written by compaction. */
+  readonly #swapped = new WeakSet<FileContent>();
+  /** Batches that no replica had before, and that are about to be added here. */
+  readonly #unseen = new Set<BatchFact>();
+  readonly #names: {
+    readonly written: DirectoryView<readonly RecordFile<BatchFact>[]>;
+    readonly durable: DirectoryView<readonly RecordFile<BatchFact>[]>;
+  };
+  /**
+   * The first offset of the batches that survived a power loss without having been synced. Reset to Infinity by the
+   * next append.
+   */
+  unsyncedFrom = Infinity;
+  #quiet = true;
+  /** Whether some directory changes are not durable yet. */
+  #unsettled = true;
+  #tail: BatchFact | null = null;
+
+  /** @param tracked maps each segment file to its replica */
+  constructor(
+    readonly node: number,
+    readonly directory: string,
+    readonly facts: PartitionBatches,
+    disk: MachineDisk,
+    private readonly tracked: Map<FileContent, LogReplica>,
+    private readonly events: LogEvents,
+    private readonly journals: Pick<JournalProbe, "redosOf">,
+  ) {
+    super();
+    const segments = (names: ReadonlyMap<string, TreeNode>) => this.#segments(names);
+    this.#names = {
+      written: new DirectoryView(disk, directory, "entries", segments),
+      durable: new DirectoryView(disk, directory, "durable", segments),
+    };
+    this.named();
+    this.namesSynced();
+    this.#tail = this.lastWritten; // ignores deleted segments whose deletion is not durable yet
+    this.#quiet = false;
+  }
+
+  get name(): string {
+    return this.facts.name;
+  }
+
+  // ---- disk events
+
+  named(): void {
+    this.#unsettled = true;
+    const files = this.#names.written.read();
+    if (files === this.written) return;
+    const kept = new Set(files);
+    const before = this.written;
+    const gone = before.filter((file) => !kept.has(file));
+    this.written = files;
+    const first = files[0]?.base ?? Infinity;
+    const fresh = files.find((file) => this.#swapped.has(file.content) && !before.includes(file));
+    const replaced = gone.filter(
+      (file) => fresh !== undefined && file.base >= fresh.base && lastOf(file) <= lastOf(fresh),
+    );
+    if (fresh !== undefined && replaced.length > 0)
+      this.events.onCompacted.emit({ replica: this, old: replaced.map(bytesOf), fresh: bytesOf(fresh) });
+    for (const file of gone) {
+      this.tracked.delete(file.content);
+      if (replaced.includes(file)) continue;
+      // Retention removes segments from the front; if none is left, the log was reset.
+      if ((files.length === 0 || file.base > first) && file.written.length > 0) this.cut(file, recordsOf(file.written));
+    }
+    if (gone.length > 0) this.#tail = this.lastWritten;
+  }
+
+  /** Forgets the file's batches that were only buffered in a process that has exited. */
+  dropped(file: FileContent): void {
+    this.fileOf(file)?.dropped();
+    this.#tail = this.lastWritten;
+  }
+
+  /** Called when directory changes may have become durable. */
+  namesSynced(): void {
+    if (!this.#unsettled) return;
+    const files = this.#names.durable.read();
+    this.#unsettled = files.length !== this.written.length || files.some((file, i) => file !== this.written[i]);
+    if (files === this.durable) return;
+    this.durable = files;
+    const kept = new Set([...files, ...this.written].map((file) => file.content));
+    for (const content of [...this.files.keys()]) if (!kept.has(content)) this.files.delete(content);
+  }
+
+  // ---- queries
+
+  /** End offset of the written log. */
+  get end(): number {
+    return endOf(this.written, "written", this.facts.start);
+  }
+
+  /** End offset of the durable log. */
+  get durableEnd(): number {
+    return endOf(this.durable, "durable", this.facts.start);
+  }
+
+  /** End offset of the log, excluding batches that are only buffered in the process's memory. */
+  get keptEnd(): number {
+    const newest = this.written.at(-1);
+    const first = newest?.written[newest.written.findLastIndex(({ end }) => end <= newest.content.size) + 1];
+    return first === undefined ? this.end : Math.max(first.record.base, this.durableEnd);
+  }
+
+  /** First offset of the written log. */
+  get start(): number {
+    return this.written[0]?.base ?? 0;
+  }
+
+  /** First offset of the durable log. */
+  get durableStart(): number {
+    return this.durable[0]?.base ?? 0;
+  }
+
+  /** Whether the replica has this batch, or had it before compaction. */
+  holds(fact: BatchFact, view: View = "written"): boolean {
+    const found = this.batchAt(fact.base, view);
+    return found === fact || (found === null && this.facts.compacted && this.#hasPassed(fact, view));
+  }
+
+  /** Whether the log extends past this batch, and has no other batch at its offsets. */
+  #hasPassed(fact: BatchFact, view: View): boolean {
+    if (fact.last >= (view === "written" ? this.end : this.durableEnd)) return false;
+    const list = this.#segmentFor(fact.base, view)?.[view] ?? [];
+    const before = list[lowerBound(list, fact.base) - 1]?.record;
+    const after = list[lowerBound(list, fact.base)]?.record;
+    return (before?.last ?? -1) < fact.base && (after?.base ?? Infinity) > fact.last;
+  }
+
+  batchAt(base: number, view: View = "written"): BatchFact | null {
+    const list = this.#segmentFor(base, view)?.[view] ?? [];
+    const at = lowerBound(list, base);
+    const found = list[at]?.record;
+    return found?.base === base ? found : null;
+  }
+
+  get segments(): readonly SegmentBytes[] {
+    return this.written.map(bytesOf);
+  }
+
+  bytesOf({ base }: BatchFact): Buffer | null {
+    const file = this.#segmentFor(base, "written");
+    const placed = file?.written[lowerBound(file.written, base)];
+    return file === undefined || placed?.record.base !== base
+      ? null
+      : file.content.peek().subarray(placed.at, placed.end);
+  }
+
+  /** Batches with base offsets from `offset` to below `end`. */
+  *from(offset: number, end: number): IterableIterator<BatchFact> {
+    for (const segment of this.written) {
+      const list = segment.written;
+      if ((list.at(-1)?.record.base ?? -1) < offset) continue;
+      for (let i = lowerBound(list, offset); i < list.length; i++) {
+        const fact = list[i]?.record;
+        if (fact === undefined || fact.base >= end) return;
+        yield fact;
+      }
+    }
+  }
+
+  #segmentFor(base: number, view: View): RecordFile<BatchFact> | undefined {
+    return this[view].findLast((file) => file.base <= base);
+  }
+
+  // ---- segment file events
+
+  added(_file: RecordFile<BatchFact>, fact: BatchFact): void {
+    const before = this.#tail;
+    this.#tail = fact;
+    const isFirst = this.#unseen.delete(fact);
+    if (this.#quiet) return;
+    this.unsyncedFrom = Infinity;
+    if (isFirst) this.events.onFirstAdded.emit({ replica: this, fact });
+    this.events.onAdded.emit({ replica: this, fact, before });
+  }
+
+  cut(_file: RecordFile<BatchFact>, facts: readonly BatchFact[]): void {
+    this.#tail = this.lastWritten;
+    if (!this.#quiet) this.events.onCut.emit({ replica: this, facts });
+  }
+
+  becameDurable(): void {
+    // Only the Raft log needs this event.
+  }
+
+  readonly #read = (bytes: Buffer, at: number, before: BatchFact | null): Placed<BatchFact> | null => {
+    if (bytes.length - at < HEADER_BYTES) return null;
+    const header = readBatchHeader(bytes, at);
+    // The checksum does not cover offset and epoch.
+    const { bytes: size, baseOffset: base, leaderEpoch: stated, crc, control } = header;
+    const end = at + size;
+    if (size < HEADER_BYTES || end > bytes.length || header.magic !== MAGIC) return null;
+    if (!isIntact(bytes, at, size)) return null; // torn or incomplete
+    if (before !== null && base <= before.last && lacksFirstPage(bytes, at)) return null;
+    // The epoch may have a flipped bit, which compaction copies unchanged.
+    const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated);
+    const known = this.facts.of(base, epoch);
+    if (known !== null && known.crc === crc && known.bytes === size) return { record: known, at, end };
+    // A batch with a corrupt offset is recognized by its position and checksum. `CorruptionTracker` already tracks the
+    // corruption.
+    const meant = before === null || base === before.last + 1 ? null : this.facts.of(before.last + 1, epoch);
+    if (meant !== null && meant.crc === crc && meant.bytes === size) return { record: meant, at, end };
+    const fact: BatchFact = {
+      base,
+      last: header.lastOffset,
+      epoch,
+      crc,
+      bytes: size,
+      producerId: Number(header.producerId),
+      producerEpoch: header.producerEpoch,
+      sequence: header.baseSequence,
+      control,
+      transactional: header.transactional,
+      end: control ? endIn(bytes.subarray(at, end)) : null,
+      timestampMs: header.maxTimestamp,
+      stamped: header.logAppendTime,
+      node: this.node,
+    };
+    if (known !== null && this.facts.compacted && isLeftOf(fact, known)) return { record: known, at, end };
+    if (known !== null) this.#differs(known, `${known.bytes} bytes with checksum ${known.crc} and ${size} with ${crc}`);
+    else {
+      const shares = this.facts.add(fact);
+      if (shares !== null)
+        this.#differs(
+          shares,
+          `offsets ${shares.base} to ${shares.last} are one batch and ${base} to ${fact.last} another`,
+        );
+      this.events.onFirstWritten.emit({ replica: this, fact });
+    }
+    this.#unseen.add(fact);
+    return { record: fact, at, end };
+  };
+
+  #differs(known: BatchFact, text: string): void {
+    this.events.onConflict.emit({ replica: this, known, text });
+  }
+
+  /**
+   * A compacted segment counts as soon as it has its .swap name, while the segments that it replaces may still exist.
+   */
+  #segments(names: ReadonlyMap<string, TreeNode>): readonly RecordFile<BatchFact>[] {
+    const fresh = (this.facts.compacted ? numbered(names, ".log.swap") : []).map(({ number, content }) => {
+      this.#swapped.add(content);
+      return this.#file(number, content);
+    });
+    const isReplaced = (base: number) => fresh.some((file) => base >= file.base && base <= lastOf(file));
+    const plain = numbered(names, ".log")
+      .filter(({ number }) => !isReplaced(number))
+      .map(({ number, content }) => this.#file(number, content));
+    return fresh.length === 0 ? plain : [...plain, ...fresh].sort((a, b) => a.base - b.base);
+  }
+
+  #file(base: number, content: FileContent): RecordFile<BatchFact> {
+    let file = this.files.get(content);
+    if (file === undefined) {
+      file = new RecordFile(content, base, 0, this.#read, this, () => this.journals.redosOf(content));
+      this.files.set(content, file);
+      const wasQuiet = this.#quiet;
+      // A compacted segment contains only known batches, so it emits no events.
+      this.#quiet ||= this.#swapped.has(content);
+      const tail = this.#tail;
+      file.reread();
+      if (this.#swapped.has(content)) this.#tail = tail;
+      this.#quiet = wasQuiet;
+    }
+    this.tracked.set(content, this);
+    return file;
+  }
+}
+
+/**
+ * Whether `fact` is the batch `known` after compaction. It may have fewer records, and an empty batch may lack its
+ * producer id.
+ */
+function isLeftOf(fact: BatchFact, known: BatchFact): boolean {
+  return (
+    fact.last === known.last &&
+    (fact.producerId === -1 ||
+      (fact.producerId === known.producerId &&
+        fact.producerEpoch === known.producerEpoch &&
+        fact.sequence === known.sequence))
+  );
+}
+
+function endIn(batch: Buffer): BatchFact["end"] {
+  for (const record of eachRecord(batch)) {
+    const { type } = readControlRecord(record);
+    return type === "commit" || type === "abort" ? type : null;
+  }
+  return null;
+}
+
+function lastOf({ written, base }: RecordFile<BatchFact>): number {
+  return written.at(-1)?.record.last ?? base - 1;
+}
+
+function bytesOf({ base, content }: RecordFile<BatchFact>): SegmentBytes {
+  return { base, bytes: content.peek() };
+}
+
+/**
+ * Returns the end offset of the newest segment that is contiguous with its predecessor. A log that was reset to its
+ * leader's start offset begins there, even if the deletion of older segments is not durable yet.
+ */
+function endOf(files: readonly RecordFile<BatchFact>[], view: View, leaderStart: number): number {
+  const end = (file: RecordFile<BatchFact>) => (file[view].at(-1)?.record.last ?? file.base - 1) + 1;
+  const newest = files.findLast((file, i) => {
+    const before = files[i - 1];
+    return before === undefined || file.base <= leaderStart || end(before) >= file.base;
+  });
+  return newest === undefined ? 0 : end(newest);
+}
+
+/** Index of the first batch at or after an offset. */
+function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((list[middle]?.record.base ?? 0) < offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/**
+ * A power loss may drop a page that holds only the offset field of a batch. The torn batch still has a valid checksum.
+ */
+function lacksFirstPage(bytes: Buffer, at: number): boolean {
+  const inPage = PAGE_BYTES - (at % PAGE_BYTES);
+  return inPage < HEADER_BYTES && bytes.subarray(at, at + inPage).every((byte) => byte === 0);
+}

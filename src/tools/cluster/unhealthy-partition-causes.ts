@@ -1,0 +1,225 @@
+/** Determines why partitions are unhealthy, and the impact on clients. */
+import { counted } from "../../platform/base/plurals.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { named } from "../../platform/format/lists.js";
+import type { Reason, ReasonCode } from "../../protocol/reports/cluster-overview-types.js";
+import type { PartitionHealth } from "../../protocol/reports/topic-view-types.js";
+import { type Adviser, commandOn } from "../common/suggested-commands.js";
+import type { ReplicaTrouble } from "./disk-status.js";
+import type { Placement } from "./partition-layout.js";
+import { blockerText, type Stall } from "./replication-status.js";
+
+export interface UnhealthyPartition extends Reason {
+  readonly topic: string;
+  readonly partition: number;
+  readonly leader: number;
+  readonly isr: readonly number[];
+  readonly replicas: readonly number[];
+}
+
+const clause = (code: ReasonCode, reason: string): Reason => ({ reason, codes: [code] });
+const hasCode = ({ codes }: Reason, ...wanted: readonly ReasonCode[]) => codes.some((code) => wanted.includes(code));
+
+export const joinReasons = (reasons: readonly Reason[]): Reason => ({
+  reason: reasons.map(({ reason }) => reason).join("; "),
+  codes: reasons.flatMap(({ codes }) => codes),
+});
+
+const BELOW_MIN_ISR = clause("below-min-isr", "too few in-sync replicas for acks=all");
+/** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
+const STUCK_ISR = clause("isr-stuck", "acks=all waits until the quorum has a leader");
+/** A replica on a full disk stays in the ISR if too few others have disk space. Its leader then rejects writes. */
+export const ISR_DISK_FULL = clause("isr-disk-full", "an in-sync replica is out of disk space");
+const CORRUPT: readonly ReasonCode[] = ["corrupt", "corrupt-only-copy"];
+
+/** @param from the first offset with a corrupt record on the leader */
+export function corruptionReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): Reason {
+  const records = `corrupt records starting at offset ${from}`;
+  return isrNodes.length > 1
+    ? clause("corrupt", `${records}: they are being fetched from another replica`)
+    : clause("corrupt-only-copy", `${records}: no other replica is in sync`);
+}
+
+export const stallReason = (stall: Stall): Reason =>
+  clause("stalled", `stalled: writes wait for ${blockerText(stall)}`);
+
+/** Whether the reason is expected to clear shortly after a broker starts. */
+export const isPassing = ({ codes }: Reason): boolean =>
+  codes.every((code) => code === "election-pending" || code === "replica-catching-up");
+
+/** The broker state that affects a partition's health, in addition to the partition's metadata. */
+interface BrokerStates {
+  /**
+   * The live brokers according to the metadata, which reflects a failure only after a delay, and never without a
+   * quorum.
+   */
+  readonly alive: ReadonlySet<number>;
+  /** The brokers in `alive` that do not respond. */
+  readonly silent?: ReadonlySet<number>;
+  /** The registered brokers, which may rejoin. If omitted, all brokers count as registered. */
+  readonly registered?: ReadonlySet<number>;
+  /** False: no leader can be elected, and no broker removed from an ISR. */
+  readonly hasQuorum?: boolean;
+  /** Returns the disk problem of this partition's replica on a broker. */
+  readonly troubleOn?: (broker: number) => ReplicaTrouble | null;
+  /** Whether that broker's catch-up with this partition's leader has stopped. */
+  readonly lacksProgress?: (broker: number) => boolean;
+  /** Brokers that have a slow disk. */
+  readonly slowDisks?: readonly number[];
+}
+
+/**
+ * Returns null for a healthy partition.
+ * @param minIsr the topic's min.insync.replicas, or 1 if unknown
+ */
+export function whyUnhealthy(
+  partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes" | "offline">,
+  {
+    alive,
+    silent = new Set(),
+    registered,
+    hasQuorum = true,
+    troubleOn = () => null,
+    lacksProgress = () => false,
+    slowDisks = [],
+  }: BrokerStates,
+  minIsr: number,
+): Reason | null {
+  const { leaderId, isrNodes, replicaNodes } = partition;
+  const failed = replicaNodes.filter((id) => id !== leaderId && troubleOn(id) === "failed-disk");
+  const failedDisk = `its disk has failed on ${named("broker", failed)}`;
+  if (leaderId < 0) {
+    const needed = isrNodes.filter((id) => !alive.has(id) || silent.has(id));
+    if (needed.length === 0 && failed.length > 0) return clause("no-leader", `no leader: ${failedDisk}`);
+    const missing = (partition.offline ?? []).filter((id) => alive.has(id));
+    if (needed.length === 0 && missing.length > 0)
+      return clause("no-leader", `no leader: its log is missing on ${named("broker", missing)}`);
+    return needed.length > 0
+      ? clause("no-leader", `no leader: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`)
+      : clause("election-pending", "no leader: not elected yet");
+  }
+  const isLeaderSilent = silent.has(leaderId);
+  const outside = replicaNodes.filter((id) => !isrNodes.includes(id));
+  const lost = isrNodes.filter((id) => id !== leaderId && silent.has(id));
+  const isStuck = !hasQuorum && !isLeaderSilent && lost.length > 0;
+  if (outside.length === 0 && !isLeaderSilent && !isStuck) return null;
+  const state = (ids: readonly number[], code: ReasonCode, what: string) => {
+    const sorted = [...ids].sort((a, b) => a - b);
+    if (sorted.length === 0) return [];
+    return [clause(code, `${named("broker", sorted)} ${sorted.length === 1 ? "is" : "are"} ${what}`)];
+  };
+  const gone = outside.filter((id) => registered?.has(id) === false);
+  const down = outside.filter((id) => !alive.has(id) && !gone.includes(id));
+  const late = (trouble: ReplicaTrouble | null) =>
+    outside.filter((id) => alive.has(id) && !silent.has(id) && troubleOn(id) === trouble);
+  const copying = late(null).filter((id) => !lacksProgress(id));
+  const slow = copying.filter((id) => slowDisks.includes(id));
+  const reasons = [
+    ...(isLeaderSilent ? [clause("leader-unresponsive", `leader is not answering: broker ${leaderId}`)] : []),
+    ...state(gone, "replica-unregistered", "unregistered"),
+    ...state(down, "replica-down", "down"),
+    ...state([...outside.filter((id) => silent.has(id)), ...lost], "replica-unresponsive", "not answering"),
+    ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDisk)]),
+    ...state(late("no-room"), "replica-disk-full", "out of disk space"),
+    ...state(late(null).filter(lacksProgress), "replica-no-progress", "behind and making no progress"),
+    ...state(slow, "replica-disk-slow", "outside the ISR with a slow disk"),
+    ...state(
+      copying.filter((id) => !slow.includes(id)),
+      "replica-catching-up",
+      "catching up",
+    ),
+    ...(isStuck ? [STUCK_ISR] : []),
+  ];
+  if (isrNodes.length < Math.min(minIsr, replicaNodes.length)) reasons.push(BELOW_MIN_ISR);
+  return joinReasons(reasons);
+}
+
+const stopsReaders = (reason: Reason) => hasCode(reason, "no-leader", "election-pending", "leader-unresponsive");
+const stopsWriters = (reason: Reason) => !stopsReaders(reason) && hasCode(reason, "below-min-isr", "isr-stuck");
+/** Producers wait until the unresponsive broker leaves the ISR, unless it is unreachable only from this client. */
+const mayStopWriters = (reason: Reason) => hasCode(reason, "leader-unresponsive", "replica-unresponsive");
+/** Problems that a partition can have even if all its replicas are in sync. */
+const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "isr-disk-full", "stalled"];
+
+export function healthOf(reason: Reason): Exclude<PartitionHealth, "healthy"> {
+  if (stopsReaders(reason)) return "offline";
+  return stopsWriters(reason) || hasCode(reason, ...IMPAIRMENTS) ? "impaired" : "degraded";
+}
+
+/** Groups partitions that have the same reason. */
+export function byReason<T extends Reason>(partitions: readonly T[]): (Reason & { readonly members: readonly T[] })[] {
+  const groups = groupBy(partitions, ({ reason }) => reason);
+  return [...groups].map(([reason, members]) => ({ reason, codes: members[0]?.codes ?? [], members }));
+}
+
+/** Summarizes the number of unhealthy partitions and the impact on clients. */
+export function clientImpact(reasons: readonly Reason[], partitions: number): string {
+  const groups = byReason(reasons);
+  const count = (is: (reason: Reason) => boolean) =>
+    groups.reduce((sum, group) => sum + (is(group) ? group.members.length : 0), 0);
+  const leaderless = count(stopsReaders);
+  const rejecting = count(stopsWriters);
+  const felt = [
+    ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
+    ...(rejecting === 0 ? [] : [`${rejecting} of them cannot be written with acks=all`]),
+  ];
+  const corrupt = count((one) => hasCode(one, ...CORRUPT));
+  const stalled = count((one) => hasCode(one, "stalled"));
+  const lacking = count(({ codes }) => !IMPAIRMENTS.some((code) => code === codes[0]));
+  const full = count((one) => hasCode(one, "isr-disk-full"));
+  const able =
+    full + stalled > 0 || count(mayStopWriters) > 0
+      ? []
+      : [corrupt > 0 ? "all can be written" : "all can be read and written"];
+  const of = `of ${counted(partitions, "partition")}`;
+  const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
+  return [
+    ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
+    ...(corrupt === 0 ? [] : [`${corrupt} ${of} ${corrupt === 1 ? "has" : "have"} records that cannot be read`]),
+    ...(full === 0 ? [] : [`${full} ${of} cannot be written until disk space is freed`]),
+    ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
+  ].join("; ");
+}
+
+/** Returns the first partition whose recovery depends on a single replica, which may be permanently lost. */
+export const firstStranded = (unhealthy: readonly UnhealthyPartition[]): UnhealthyPartition | undefined =>
+  unhealthy.find(
+    (one) => hasCode(one, "corrupt-only-copy", "no-leader") || (hasCode(one, "election-pending") && !isPassing(one)),
+  );
+
+export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }: Adviser): string {
+  const explain = offer(commandOn("explain partition", `${topic}:${partition}`));
+  return `${explain} shows how to recover the partition, including the last resort if its last complete replica is permanently lost`;
+}
+
+/** The maximum number of topic names per table row. */
+const NAMED_TOPICS = 3;
+
+/**
+ * Formats one row per reason, starting with reasons that block clients. A broker that is down is one reason, regardless
+ * of how many partitions it hosts.
+ */
+export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
+  const weight = (reason: Reason) =>
+    stopsReaders(reason) ? 2 : stopsWriters(reason) || hasCode(reason, "isr-disk-full", "stalled") ? 1 : 0;
+  const reasons = byReason(unhealthy).sort((a, b) => weight(b) - weight(a) || b.members.length - a.members.length);
+  const rows = reasons.map(({ reason, members }) => {
+    const topics = [...new Set(members.map(({ topic }) => topic))];
+    const more = topics.length > NAMED_TOPICS ? [`${topics.length - NAMED_TOPICS} more`] : [];
+    return [members.length, reason, [...topics.slice(0, NAMED_TOPICS), ...more].join(", ")];
+  });
+  return table(["PARTITIONS", "REASON", "TOPICS"], rows);
+}
+
+export function partitionsTable(unhealthy: readonly UnhealthyPartition[]): string {
+  const rows = unhealthy.map((one) => [
+    one.topic,
+    one.partition,
+    one.leader < 0 ? "none" : String(one.leader),
+    one.isr.join(","),
+    one.replicas.join(","),
+    one.reason,
+  ]);
+  return table(["TOPIC", "PARTITION", "LEADER", "ISR", "REPLICAS", "REASON"], rows);
+}

@@ -1,0 +1,113 @@
+/** Plans a redrive, and collects the warnings that the user must confirm. */
+import { counted } from "../../platform/base/plurals.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
+import { someNames } from "../../platform/format/lists.js";
+import { configValues } from "../../client/admin/configs.js";
+import { ownersOf } from "../../client/admin/groups.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
+import { partitionOf } from "../../client/cluster/topic-partition.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
+import { readGroup } from "../groups/read-group-state.js";
+import { allGroups } from "../groups/list-and-describe.js";
+import { type DeadLetterTopic, lettersIn } from "./dead-letter-topic.js";
+
+const GROUPS_AT_ONCE = 8;
+
+export interface Choice {
+  /** The target topic for all records. By default, each record returns to its source topic. */
+  readonly to?: string;
+  /** The source topics whose dead letters are redriven. If empty, the topics that the group consumes. */
+  readonly topics: readonly string[];
+}
+
+export interface Plan {
+  /** The number of pending dead letters, by source topic. */
+  readonly waiting: ReadonlyMap<string, number>;
+  readonly sources: ReadonlySet<string>;
+  /** The partition count of each target topic. */
+  readonly targets: ReadonlyMap<string, number>;
+  /** Warnings that require the user's confirmation. */
+  readonly warnings: readonly string[];
+}
+
+/** @throws UserError */
+export async function planRedrive(
+  box: DeadLetterTopic,
+  { to, topics }: Choice,
+  line: Pick<ProgressLine, "show">,
+): Promise<Plan> {
+  const waiting = new Map<string, number>();
+  let total = 0;
+  for (const range of box.ranges)
+    for await (const { source } of lettersIn(box, range)) {
+      waiting.set(source.topic, (waiting.get(source.topic) ?? 0) + 1);
+      total++;
+      line.show(() => `${counted(total, "dead letter")} read`);
+    }
+  if (total === 0) return { waiting, sources: new Set(), targets: new Map(), warnings: [] };
+  const own = await topicsOf(box, box.group);
+  const sources = new Set(
+    [...waiting.keys()].filter((one) => (topics.length > 0 ? topics.includes(one) : own.has(one))),
+  );
+  const others = [...waiting.keys()].filter((one) => !sources.has(one));
+  // A forged dead letter must not cause reads or writes on an arbitrary topic with this user's permissions.
+  if (others.length > 0 && topics.length === 0)
+    throw new UserError(
+      `dead letters in ${box.topic} refer to ${someNames(others)}, for which group ${box.group} has no offsets. Use --topic to specify each topic whose records may be republished`,
+    );
+  const warnings = others.map(
+    (one) =>
+      `${counted(waiting.get(one) ?? 0, "dead letter")} of topic ${one} will be skipped by this run and by later runs`,
+  );
+  const targets = new Map<string, number>();
+  for (const topic of to === undefined ? sources : [to]) {
+    if (topic === box.topic)
+      throw new UserError(`records cannot be republished to ${topic}, which is the dead-letter topic`);
+    const count = await box.logs.partitionCount(topic);
+    if (count === 0)
+      throw new UserError(`topic ${topic} does not exist: create it, or specify another topic with --to`);
+    targets.set(topic, count);
+    if (to !== undefined && !own.has(to))
+      warnings.push(`group ${box.group} has not consumed from ${to} yet, so it might not receive these records`);
+  }
+  return { waiting, sources, targets, warnings: [...warnings, ...(await sideEffects(box, [...targets.keys()]))] };
+}
+
+/**
+ * Warns about side effects: a republished record is a new record for every consumer of the topic, and for compaction.
+ */
+async function sideEffects(box: DeadLetterTopic, targets: readonly string[]): Promise<readonly string[]> {
+  const { cluster } = box.logs;
+  const { groups, silence } = await cluster.anyBroker(allGroups);
+  const limit = new Semaphore(GROUPS_AT_ONCE);
+  const readers = await Promise.all(
+    groups
+      .filter(({ group }) => group !== box.group)
+      .map(async ({ group }) => ({ group, topics: await limit.run(() => nullOnError(topicsOf(box, group))) })),
+  );
+  const policies = await cluster.anyBroker((client) => configValues(client, "topic", targets, ["cleanup.policy"]));
+  const unknown = readers.filter(({ topics }) => topics === null).map(({ group }) => group);
+  return [
+    ...targets.flatMap((topic) => {
+      const names = readers.filter(({ topics }) => topics?.has(topic)).map(({ group }) => group);
+      const isCompacted = policies.get(topic)?.get("cleanup.policy")?.includes("compact") === true;
+      return [
+        ...(names.length > 0
+          ? [
+              `other groups read ${topic}, and will also receive these records: ${someNames(names)}. Use --to with a topic that only ${box.group} reads`,
+            ]
+          : []),
+        ...(isCompacted ? [`${topic} is compacted: each record will replace newer values of its key`] : []),
+      ];
+    }),
+    ...(unknown.length > 0 ? [`cannot determine which topics these groups read: ${someNames(unknown)}`] : []),
+    ...(silence === null ? [] : [silence]),
+  ];
+}
+
+async function topicsOf({ logs }: DeadLetterTopic, group: string): Promise<ReadonlySet<string>> {
+  const { membership, committed } = await logs.cluster.atCoordinator(group, (coordinator) =>
+    readGroup(coordinator, group),
+  );
+  return new Set([...committed.keys(), ...ownersOf(membership).keys()].map((key) => partitionOf(key).topic));
+}

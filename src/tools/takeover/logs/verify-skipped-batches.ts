@@ -1,0 +1,22 @@
+/** Reads the batches that the takeover has skipped, while Kafka's files still exist. */
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { OnProgress } from "../types.js";
+import { scanDirectory } from "./scan-directory.js";
+
+export interface LogProblems {
+  readonly topic: string;
+  readonly partition: number;
+  readonly problems: readonly string[];
+}
+
+/** The logs with a corrupt header, an old message format, or an index that contradicts their batches. */
+export async function verifyDirectory(
+  world: Pick<World, "disk">,
+  from: string,
+  onProgress?: OnProgress,
+): Promise<readonly LogProblems[]> {
+  const { logs } = await scanDirectory(world, from, onProgress, { depth: "full" });
+  return logs
+    .filter(({ problems }) => problems.length > 0)
+    .map(({ survey: { topic, partition }, problems }) => ({ topic, partition, problems }));
+}

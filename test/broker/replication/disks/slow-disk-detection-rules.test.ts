@@ -1,0 +1,107 @@
+import { expect, test } from "vitest";
+import {
+  isSlowAmong,
+  nextSpeed,
+  NORMAL,
+  WINDOW_MS,
+  type SlowDisk,
+} from "../../../../src/broker/replication/disks/slow-disk-detection-rules.js";
+import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
+import { SyncTimes } from "../../../../src/platform/world/slow-fsync-tracker.js";
+
+/** The disk of broker 1. The peers are brokers 2, 3 and so on. */
+class Disk {
+  speed = NORMAL;
+  nowMs = 0;
+
+  run(windows: number, syncMs: number | null, peersMs: readonly number[] = [2, 2], loopDelayMs = 1): string {
+    const peers = peersMs.map((ms, i) => ({ id: nodeId(i + 2), syncMs: ms }));
+    for (let i = 0; i < windows; i++)
+      this.speed = nextSpeed(this.speed, { nowMs: (this.nowMs += WINDOW_MS), syncMs, loopDelayMs, peers });
+    return this.speed.name;
+  }
+
+  windowsToRecover(): number {
+    let windows = 1;
+    while (this.run(1, 2) === "slow" && windows < 1_000) windows++;
+    return windows;
+  }
+}
+
+test("a disk is slow after five slow windows in a row, and a shorter stall is ignored", () => {
+  const disk = new Disk();
+  expect([disk.run(4, 2_000), disk.run(1, 2), disk.run(4, 2_000)]).toEqual(["normal", "normal", "normal"]);
+  expect(disk.run(1, 2_000)).toBe("slow");
+});
+
+test.each([
+  ["199 ms against 2 ms", 199, [2, 2], "normal"],
+  ["200 ms against 2 ms", 200, [2, 2], "slow"],
+  ["799 ms against 100 ms", 799, [100, 100], "normal"],
+  ["800 ms against 100 ms", 800, [100, 100], "slow"],
+  ["as slow as the others", 2_000, [2_000, 2_000], "normal"],
+  ["as slow as one of two others", 2_000, [2, 2_000], "normal"],
+  ["as slow as one of four others", 2_000, [2, 2_000, 2, 2], "slow"],
+  ["without another to compare with", 2_000, [], "normal"],
+])("a disk that is %s", (_, syncMs, peersMs, state) => {
+  expect(new Disk().run(20, syncMs, peersMs)).toBe(state);
+});
+
+test("a window between the thresholds restarts neither count", () => {
+  const disk = new Disk();
+  expect([disk.run(4, 1_000), disk.run(1, 1_000, [2, 200]), disk.run(1, 1_000)]).toEqual(["normal", "normal", "slow"]);
+  expect([disk.run(5, 2), disk.run(1, 150), disk.run(1, 2)]).toEqual(["slow", "slow", "normal"]);
+});
+
+test("one slow window does not restart a long observation", () => {
+  const disk = new Disk();
+  for (let i = 0; i < 2; i++) expect([disk.run(5, 2_000), disk.run(12, 2)]).toEqual(["slow", "normal"]);
+  expect([disk.run(5, 2_000), disk.run(20, 2), disk.run(1, 2_000)]).toEqual(["slow", "slow", "slow"]);
+  expect(disk.windowsToRecover()).toBe(10);
+});
+
+test("a busy event loop does not make a disk slow", () => {
+  expect(new Disk().run(20, 600, [2, 2], 150)).toBe("normal");
+});
+
+test("a slow disk recovers only well below the thresholds, and not by being idle", () => {
+  const disk = new Disk();
+  disk.run(5, 2_000);
+  expect([disk.run(20, null), disk.run(20, 100), disk.run(20, 400, [100, 100])]).toEqual(["slow", "slow", "slow"]);
+  expect([disk.run(5, 99), disk.run(1, 200), disk.run(5, 99)]).toEqual(["slow", "slow", "slow"]);
+  expect(disk.run(1, 99)).toBe("normal");
+});
+
+test("a disk is no longer slow once the others are as slow", () => {
+  const disk = new Disk();
+  disk.run(5, 2_000);
+  expect(disk.run(6, 2_000, [1_000, 1_000])).toBe("normal");
+});
+
+test("each relapse doubles the time to recover, up to 32 minutes, and an hour without one resets it", () => {
+  const disk = new Disk();
+  const episode = () => (disk.run(5, 2_000), disk.windowsToRecover());
+  expect(Array.from({ length: 8 }, episode)).toEqual([6, 12, 24, 48, 96, 192, 384, 384]);
+  disk.run(720, 2);
+  expect(episode()).toBe(6);
+});
+
+test("a replica is slow only if most of the partition's other replicas are on faster disks", () => {
+  const disk = new Disk();
+  disk.run(5, 2_000, [2_000, 2_000, 2, 2, 2]);
+  const among = (...others: number[]) => isSlowAmong(disk.speed as SlowDisk, others.map(nodeId));
+  expect([among(), among(2, 3), among(2, 4), among(4), among(4, 5)]).toEqual([false, false, false, true, true]);
+});
+
+test("many fast fsyncs do not hide a long one", () => {
+  const times = new SyncTimes();
+  for (let i = 0; i < 2_000; i++) times.add(1);
+  times.add(2_000);
+  expect([times.take(WINDOW_MS), times.take(WINDOW_MS)]).toEqual([800.4, null]);
+});
+
+test("one outlier among a few fsyncs hardly counts", () => {
+  const times = new SyncTimes();
+  for (const tookMs of [5, 5, 5, 300]) times.add(tookMs);
+  expect(times.take(WINDOW_MS)).toBeLessThan(20);
+});

@@ -1,0 +1,151 @@
+/** Where a cluster inside a program answers. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { expect, onTestFinished, test } from "vitest";
+import { configValues } from "../../src/client/admin/configs.js";
+import { createTopics, describeTopic } from "../../src/client/admin/topics.js";
+import { startCluster } from "../../src/node/in-process-cluster.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { portOf, withClient } from "../broker/server/client.js";
+import { freeRow } from "../e2e/cluster.js";
+import { write } from "../tools/console-views/stage.js";
+
+const answers = (host: string, port: number) =>
+  new Promise<boolean>((resolve) => {
+    const socket = connect({ host, port }, () => resolve(true)).on("error", () => resolve(false));
+    socket.unref();
+  });
+
+test("localhost, whichever of its addresses a client takes first", async () => {
+  const cluster = await startCluster();
+  try {
+    const port = Number(cluster.bootstrapServers.replace("127.0.0.1:", ""));
+    const own = Object.values(networkInterfaces()).flatMap((one) => (one ?? []).map(({ address }) => address));
+    for (const host of ["127.0.0.1", "::1"]) expect(await answers(host, port), host).toBe(own.includes(host));
+  } finally {
+    await cluster.close();
+  }
+});
+
+test("a second close does nothing, as in a test and once more behind it", async () => {
+  const cluster = await startCluster();
+  const port = portOf(cluster);
+  await Promise.all([cluster.close(), cluster.close()]);
+  expect(await answers("127.0.0.1", port)).toBe(false);
+  const successor = await startCluster();
+  onTestFinished(() => successor.close());
+  await expect(cluster.close()).resolves.toBeUndefined();
+  expect((await withClient(successor, (client) => client.metadata([]))).brokers).toHaveLength(1);
+});
+
+test("a program that ends without closing its cluster leaves no folder behind", () => {
+  const folder = mkdtempSync(join(tmpdir(), "kontiki-left-"));
+  try {
+    const program = `require(${JSON.stringify(join(__dirname, "../../dist/index.js"))}).startCluster().then(() => process.exit(3))`;
+    const { status } = spawnSync(process.execPath, ["-e", program], { env: { ...process.env, TMPDIR: folder } });
+    expect([status, readdirSync(folder)]).toEqual([3, []]);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
+/** Runs a program with a temporary folder of its own. @returns how it has ended and what it has printed, once that folder is empty */
+async function leavingNothing(program: string): Promise<readonly [number | string | null, string]> {
+  const folder = mkdtempSync(join(tmpdir(), "kontiki-left-"));
+  try {
+    const load = `const { startCluster } = require(${JSON.stringify(join(__dirname, "../../dist/index.js"))});`;
+    const options = { env: { ...process.env, TMPDIR: folder }, encoding: "utf8", timeout: 30_000 } as const;
+    const { status, signal, stdout } = spawnSync(process.execPath, ["-e", load + program], options);
+    await expect.poll(() => readdirSync(folder), { timeout: 10_000 }).toEqual([]);
+    return [status ?? signal, stdout.trim()];
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+test("nor does one that is killed, as test runners do with their workers", async () => {
+  expect(await leavingNothing('startCluster().then(() => process.kill(process.pid, "SIGKILL"))')).toEqual([
+    "SIGKILL",
+    "",
+  ]);
+});
+
+test("a start that fails half-way leaves no folder, and nothing that keeps the program alive", async () => {
+  const port = await freeRow(3);
+  const program = `const taken = require("net").createServer().listen(${port + 1}, "127.0.0.1", async () => {
+    await startCluster({ nodes: 3, port: ${port} }).catch((error) => console.log(error.code));
+    await startCluster({ settings: { "num.partitions": "many" } }).catch((error) => console.log(error.name));
+    taken.close();
+  })`;
+  expect(await leavingNothing(program)).toEqual([0, "address-in-use\nSettingsError"]);
+});
+
+test("three nodes in one program need neither gRPC nor a logger", async () => {
+  const program = `startCluster({ nodes: 3 }).then((cluster) => cluster.close())
+    .then(() => console.log(Object.keys(require.cache).filter((path) => /grpc-js|pino|node-forge/.test(path))))`;
+  expect(await leavingNothing(program)).toEqual([0, "[]"]);
+});
+
+test("a number of nodes that is none is refused", async () => {
+  for (const nodes of [0, -1, 1.5, Number.NaN])
+    await expect(startCluster({ nodes })).rejects.toThrow("is not a valid node count");
+});
+
+test("a program's own listeners are what clients are told", async () => {
+  const [port, controllerPort] = await freePorts(2);
+  const cluster = await startCluster({
+    settings: {
+      listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+      "controller.quorum.voters": `1@127.0.0.1:${controllerPort}`,
+    },
+  });
+  try {
+    expect(cluster.bootstrap).toEqual([`127.0.0.1:${port}`]);
+  } finally {
+    await cluster.close();
+  }
+});
+
+test("settings may be numbers; heartbeats without a pause, as Kafka takes them, keep a node ready", async () => {
+  const cluster = await startCluster({
+    settings: { "broker.heartbeat.interval.ms": 0, "auto.create.topics.enable": false },
+  });
+  onTestFinished(() => cluster.close());
+  await withClient(cluster, async (client) => {
+    const keys = ["broker.heartbeat.interval.ms", "auto.create.topics.enable", "broker.session.timeout.ms"];
+    const settings = (await configValues(client, "broker", ["1"], keys)).get("1");
+    expect(settings?.get("broker.heartbeat.interval.ms")).toBe("0");
+    expect(settings?.get("auto.create.topics.enable")).toBe("false");
+    await createTopics(client, [{ name: "orders", partitions: 1, replicas: 1, configs: [] }]);
+    // Without heartbeats, the controller would fence the broker during this time.
+    await client.reach.clock.sleep(1.2 * Number(settings?.get("broker.session.timeout.ms")));
+    expect((await describeTopic(client, "orders")).partitions).toMatchObject([{ leader: 1, epoch: 0 }]);
+    await write(client, "orders", 0, 1);
+  });
+});
+
+test("three nodes on a ZooKeeper server of ours, whose folder nobody else takes for his", async () => {
+  const data = mkdtempSync(join(tmpdir(), "kontiki-cluster-"));
+  try {
+    for (let start = 0; start < 2; start++) {
+      const cluster = await startCluster({ nodes: 3, data, coordination: "zookeeper" });
+      const admin = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).admin();
+      await admin.connect();
+      if (start === 0)
+        await admin.createTopics({ topics: [{ topic: "kept", numPartitions: 3 }], waitForLeaders: true });
+      expect(await admin.listTopics()).toEqual(["kept"]);
+      expect((await admin.describeCluster()).brokers).toHaveLength(3);
+      await admin.disconnect();
+      await cluster.close();
+    }
+    await expect(startCluster({ nodes: 3, data })).rejects.toThrow(
+      "belongs to a cluster that is coordinated by zookeeper",
+    );
+  } finally {
+    rmSync(data, { recursive: true });
+  }
+});

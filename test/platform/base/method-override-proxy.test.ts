@@ -1,0 +1,26 @@
+/** An object with some members replaced: the others keep working on the object itself. */
+import { expect, test } from "vitest";
+import { override } from "../../../src/platform/base/method-override-proxy.js";
+
+class Counter {
+  #count = 0;
+  readonly step = 2;
+  get count(): number {
+    return this.#count;
+  }
+  add(): void {
+    this.#count += this.step;
+  }
+  describe(): string {
+    return `at ${this.count}`;
+  }
+}
+
+test("replaced members are the new ones; methods and getters of the others reach private fields", () => {
+  const counter = new Counter();
+  const loud = override(counter, { describe: () => `AT ${counter.count}` });
+  const { add } = loud;
+  add();
+  loud.add();
+  expect([loud.count, loud.describe(), counter.describe()]).toEqual([4, "AT 4", "at 4"]);
+});
