@@ -3,16 +3,16 @@
  * handlers translate from and to Kafka's protocol. Each request goes to its group's shard (one partition of
  * `__consumer_offsets`), and `shards/coordinator-runtime.ts` determines when the response may be sent.
  *
- *   offsets-partition-coordinator.ts   the groups of one partition, and the logic for all group types: offsets, expiry,
- *   deletion
- *   classic/         the state machine for classic groups, and a driver that performs its effects
- *   consumer/        consumer groups (KIP-848), explained in consumer/group.ts
- *   share/           share groups (KIP-932)
- *   streams/         streams groups (KIP-1071)
- *   modern/          common code of consumer, share and streams groups, and the interface for new types
- *   history/         past rebalances with their causes, and recent member activity
+ *   offsets-partition-coordinator.ts  the groups of one partition, and the logic for all group types:
+ *                                     offsets, expiry, deletion
+ *   classic/                          the state machine for classic groups, and a driver that performs its effects
+ *   consumer/                         consumer groups (KIP-848), explained in consumer/group.ts
+ *   share/                            share groups (KIP-932)
+ *   streams/                          streams groups (KIP-1071)
+ *   modern/                           common code of consumer, share and streams groups; the interface for new types
+ *   history/                          past rebalances with their causes, and recent member activity
  *   any-group-type-helpers.ts         operations on a group of any type
- *   group-store.ts   the persistent state of groups, in the format of group-records.ts
+ *   group-store.ts                    the persistent state of groups, in the format of group-records.ts
  *
  * A result is either one error code, or one code per item in request order. Request buffers are borrowed, so any
  * retained bytes are copied.

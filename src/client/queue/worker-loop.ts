@@ -3,8 +3,7 @@
  *
  * 1. startup-checks.ts checks the cluster, and membership.ts joins the group.
  * 2. share-session-scheduler.ts keeps a share session (share-session.ts) with each leader, and fetches as many jobs as
- *    prefetch-demand.ts
- *    computes.
+ *    prefetch-demand.ts computes.
  * 3. extract-acquired-records.ts extracts the jobs, which wait until `next` returns them.
  * 4. acquisition-lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
  *

@@ -3,8 +3,8 @@
  * starting, and forwards API requests to that thread.
  *
  *   browser ──▶ origin-checks.ts ──▶ dist/page
- *                  └──▶ worker-thread-manager.ts ──▶ src/console/server ──Kafka protocol, as the logged-in user──▶
- *                  brokers
+ *                  └──▶ worker-thread-manager.ts ──▶ src/console/server
+ *                                                       └──Kafka protocol, as the logged-in user──▶ brokers
  */
 import { createHash } from "node:crypto";
 import type { HttpServer } from "../../platform/host/http/metrics-health-server.js";

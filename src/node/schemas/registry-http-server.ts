@@ -1,8 +1,8 @@
 /**
  * The schema registry's HTTP listener. All errors use Confluent's format, because clients parse no other.
  *
- *   client ──HTTP(S)──▶ origin-checks.ts ──▶ authenticate-registry-request.ts ──▶ services.schemas ──▶ the leader of
- *   _schemas
+ *   client ──HTTP(S)──▶ origin-checks.ts ──▶ authenticate-registry-request.ts
+ *          ──▶ services.schemas ──▶ the leader of _schemas
  */
 import type { HttpServer } from "../../platform/host/http/metrics-health-server.js";
 import { serveWeb, type WebLimits, type WebRequest, type WebResponse } from "../../platform/host/http/web-server.js";

@@ -3,7 +3,7 @@
  * version is first read or written. Ignoring defaults, nulls and tagged fields:
  *
  *     { throttleTimeMs: int32(), topics: array(struct({ name: string() })) }
- *       ──▶ decoder-generator.ts   (r) => ({ throttleTimeMs: r.int32(), topics: f1(r) })
+ *       ──▶ decoder-generator.ts  (r) => ({ throttleTimeMs: r.int32(), topics: f1(r) })
  *       ──▶ encoder-generator.ts  (w, v) => { w.int32(v.throttleTimeMs); f1(w, v.topics); }
  *
  * Closures over the declaration would be megamorphic, because one call site would see the fields of all messages. V8

@@ -1,8 +1,8 @@
 /**
  * `kontiki backup`: reads a running cluster as a client, and adds the new data to a store. See docs/operate/backup.md.
  *
- *   compacted logs ──▶ consistent-offset-snapshot.ts ──▶ tails of compacted logs ──▶ other logs (log-backup.ts) ──▶
- *   manifest.ts
+ *   compacted logs ──▶ consistent-offset-snapshot.ts ──▶ tails of compacted logs
+ *                  ──▶ other logs (log-backup.ts) ──▶ manifest.ts
  *
  * Compaction may remove a record in favor of a newer one that lies beyond the backup's consistent point. Compacted logs
  * are therefore read before the point is taken. If the short remaining tail has a gap, or a log was truncated, the

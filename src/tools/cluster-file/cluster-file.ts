@@ -2,8 +2,8 @@
  * A cluster file declares a cluster's topics, groups, users, ACLs, quotas, schemas and settings. Resources that it does
  * not mention are left unchanged. See docs/operate/apply.md.
  *
- *     input-files.ts ─▶ yaml.ts ─┬─▶ parse-document-sections.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
- *                            └─▶ parse-kubernetes-resources.ts ─▶ strimzi.ts ─┘
+ *     input-files.ts ─▶ yaml.ts ─┬─▶ parse-document-sections.ts ──────────────────┬─▶ merge.ts ─▶ ClusterFile
+ *                                └─▶ parse-kubernetes-resources.ts ─▶ strimzi.ts ─┘
  *     ClusterFile + ClusterState ─▶ plan-cluster-changes.ts ─▶ changes ─▶ topics-risking-data-loss.ts
  *     ClusterState ─▶ generate-from-cluster.ts ─▶ text
  *

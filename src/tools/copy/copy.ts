@@ -2,8 +2,8 @@
  * `kontiki copy`: copies topics from another cluster, preserving offsets, and then copies their groups' offsets. The
  * source is only read, and the target's logs are the only progress state.
  *
- *   topic-selection.ts ─▶ prepare-target-topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts ─▶ record-copy-loop.ts ─▶
- *   copy-group-offsets.ts ─▶ format-progress-and-summary.ts
+ *   topic-selection.ts ─▶ prepare-target-topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts
+ *     ─▶ record-copy-loop.ts ─▶ copy-group-offsets.ts ─▶ format-progress-and-summary.ts
  *
  * record-copy-loop.ts uses tracked-topics.ts, partition-position-tracker.ts, resume.ts, convert-fetched-batches.ts and
  * disk-space-gate.ts.

@@ -2,8 +2,8 @@
  * Copies the records of all partitions, in rounds. A round refreshes the leaders, adds the source's new topics and
  * partitions (tracked-topics.ts), looks up unknown positions, and runs one pipeline per source broker:
  *
- *   fetch ──▶ convert (convert-fetched-batches.ts) ──▶ append at the target's leaders, while the next fetch is in
- *   flight
+ *   fetch ──▶ convert (convert-fetched-batches.ts)
+ *         ──▶ append at the target's leaders, while the next fetch is in flight
  *
  * A retriable error removes the affected partitions from the round, and ends the round early. Each pipeline holds at
  * most two responses in memory.

@@ -1,10 +1,10 @@
 /**
  * Compacts one log: retains the latest value of each key at its original offset. replication/compaction/ schedules it.
  *
- *   plan-pass.ts         selects the segments
- *   compaction-pass.ts   reads and writes segments while the log stays in use
- *   index-and-rewrite-batches.ts         rewrites batches in a worker thread, using batch-filter.ts
- *   swap.ts              replaces segments crash-safely
+ *   plan-pass.ts                  selects the segments
+ *   compaction-pass.ts            reads and writes segments while the log stays in use
+ *   index-and-rewrite-batches.ts  rewrites batches in a worker thread, using batch-filter.ts
+ *   swap.ts                       replaces segments crash-safely
  *
  * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
  * have been removed: a follower that truncates below it must refetch the whole log. `compacted-offset-checkpoint` in

@@ -6,7 +6,7 @@
  * count those offsets as acknowledged. Once a partition is in sync, tail.ts takes over on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
- *   (partition-fetch-readiness.ts decides)                                  (fetch-response-rules.ts decides)
+ *   (partition-fetch-readiness.ts decides)                    (fetch-response-rules.ts decides)
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
 import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";

@@ -2,8 +2,8 @@
  * The leader's side of tail replication (follower/tail.ts). It sends an in-sync follower the new records and high
  * watermarks, within the follower's window. On any error or epoch change, the partition falls back to Fetch.
  *
- *   report: synced end ──▶ isr-and-watermark-rules.ts raises the high watermark       replica moves ──▶ changed
- *   ──pass──▶ delivery
+ *   report: synced end ──▶ isr-and-watermark-rules.ts raises the high watermark
+ *   replica moves ──▶ changed ──pass──▶ delivery
  */
 import { isCrowded } from "../../../platform/world/disk.js";
 import { InvariantError } from "../../../platform/base/assert.js";

@@ -1,8 +1,8 @@
 /**
  * JSON Schema, drafts 4 to 2020-12.
  *
- *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts ─▶ recursive-compatibility-check.ts (using
- *   compatibility-rules.ts)
+ *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts
+ *        ─▶ recursive-compatibility-check.ts (using compatibility-rules.ts)
  *
  * Records are JSON already, and are not validated against their schema.
  */

@@ -1,8 +1,8 @@
 /**
  * Produce, Kafka protocol key 0. Appends record batches to partitions.
  *
- *   v3  record batches of magic 2, transactional ids (the oldest supported version; 0 is advertised, see
- *   supported-apis.ts)
+ *   v3  record batches of magic 2, transactional ids
+ *       (the oldest supported version; 0 is advertised, see supported-apis.ts)
  *   v4  KAFKA_STORAGE_ERROR
  *   v5  the log start offset in the response
  *   v6  throttling after the response

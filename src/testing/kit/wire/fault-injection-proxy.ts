@@ -4,8 +4,7 @@
  * 1. `ProxyConnection` forwards bytes, preserves their order, and applies back-pressure.
  * 2. `Conversation` separates requests from SASL tokens.
  * 3. `InterceptedRequest` applies `Faults`, which validate-fault-rule.ts validates and fault-matching.ts matches. It
- *    also
- *    updates `Recording`, `Members`, `FetchSessions` and `Rebalances`.
+ *    also updates `Recording`, `Members`, `FetchSessions` and `Rebalances`.
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Clock } from "../../../platform/world/clock.js";

@@ -1,7 +1,7 @@
 /**
  * Reads one node's copy of the KRaft metadata of Kafka 3.3 to 4.4. It is read-only, and Kafka may be running.
  *
- *   newest complete snapshot ─▶ subsequent log ─▶ KraftState ─▶ KafkaCluster
+ *   newest complete snapshot ─▶ subsequent log ─▶ KraftState ───▶ KafkaCluster
  *   snapshot.ts                 metadata-log.ts   kraft-state.ts  convert-replayed-metadata.ts
  *
  * Only the state and one read buffer are held in memory.

@@ -1,8 +1,8 @@
 /**
  * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ single-pass-batch-scan.ts ─▶ scan-log.ts ─▶
- *   build-directory.ts
+ *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ single-pass-batch-scan.ts ─▶ scan-log.ts
+ *                      ─▶ build-directory.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";

@@ -1,10 +1,8 @@
 /**
  * Reads the metadata of a stopped ZooKeeper-mode cluster, without writing to ZooKeeper.
  *
- *   a running server   read-live-znodes.ts   ─┐
- *                                      ├─▶ tree.ts ─▶ parse-cluster-metadata.ts: topics.ts, kafka-configs.ts or
- *                                      kontiki-configs.ts
- *   a server's files   rebuild-znodes-from-files.ts ─┘
+ *   a running server   read-live-znodes.ts ──────────┬─▶ tree.ts ─▶ parse-cluster-metadata.ts: topics.ts,
+ *   a server's files   rebuild-znodes-from-files.ts ─┘              kafka-configs.ts or kontiki-configs.ts
  */
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";

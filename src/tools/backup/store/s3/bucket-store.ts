@@ -1,8 +1,8 @@
 /**
  * A backup store in a bucket on any S3-compatible server.
  *
- *   profile.ts ──▶ endpoint.ts, credentials.ts           endpoint and credentials
- *   bucket-store.ts, upload.ts, download.ts ──▶ client.ts    signs (sign.ts), sends, retries (errors.ts)
+ *   profile.ts ──▶ endpoint.ts, credentials.ts             endpoint and credentials
+ *   bucket-store.ts, upload.ts, download.ts ──▶ client.ts  signs (sign.ts), sends, retries (errors.ts)
  */
 import { HttpClient } from "../../../../platform/host/http/client.js";
 import { wallMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
