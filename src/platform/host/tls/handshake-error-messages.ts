@@ -5,7 +5,7 @@ import { networkFault } from "../network/socket-error-mapping.js";
 
 /** The other side does not speak TLS at all. */
 export class NotTls extends NetworkFault {
-  /** Its first bytes, if it has sent any. */
+  /** Its first bytes, if they were captured. */
   readonly sent: Uint8Array | null;
 
   constructor(detail: string, options?: { readonly cause?: unknown; readonly sent?: Uint8Array }) {

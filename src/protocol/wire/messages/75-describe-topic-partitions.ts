@@ -29,7 +29,7 @@ export const DescribeTopicPartitionsResponse = response({ key: 75, versions: [0,
       replicaNodes: array(int32()),
       isrNodes: array(int32()),
       eligibleLeaderReplicas: defaults(null, nullable(array(int32()))),
-      lastKnownElr: defaults(null, nullable(array(int32()))), // the ELR before the last unclean shutdown
+      lastKnownElr: defaults(null, nullable(array(int32()))), // the last replica to leave the ISR or ELR
       offlineReplicas: array(int32()),
     })),
     topicAuthorizedOperations: defaults(-2147483648, int32()),

@@ -13,7 +13,7 @@ const MARGIN_MS = 60_000;
 const RENEWAL_RETRY_MS = 30_000;
 /** Retriable errors, as in Amazon's SDKs. InvalidIdentityToken may mean that STS could not fetch the provider's key. */
 const MAY_PASS = /^(InvalidIdentityToken|RequestLimitExceeded|ThrottlingException)$/;
-/** Error codes that only STS returns. */
+/** Error codes that are typical of STS. */
 const OF_STS = /Token|^IDP/;
 
 export class WebIdentityKeys {
