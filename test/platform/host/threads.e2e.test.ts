@@ -110,10 +110,10 @@ describe("a role in a thread", () => {
         });
         world.meter.observe("k_total", "help", () => 4);
         world.rpc.serve("t.T/Echo", (stream) => stream.onMessage((message) => stream.send(message)));
-        side.answer("metrics", () => world.metrics());
-        side.answer("fail", () => { throw Object.assign(new Error("no"), { code: "NO" }); });
-        side.answer("halt", () => world.halt("asked to"));
-        side.answer("die", () => { setImmediate(() => { throw new Error("a stray") }); });
+        side.handle("metrics", () => world.metrics());
+        side.handle("fail", () => { throw Object.assign(new Error("no"), { code: "NO" }); });
+        side.handle("halt", () => world.halt("asked to"));
+        side.handle("die", () => { setImmediate(() => { throw new Error("a stray") }); });
         side.ready({ port: hub.port });
       } catch (error) { side.failed(error); }
     })();
