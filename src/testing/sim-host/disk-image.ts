@@ -5,7 +5,8 @@ import type { FileTree, DirectoryNode } from "./file-tree.js";
 export interface DiskImage {
   /** How many times the machine had lost power. */
   readonly boots: number;
-  readonly directories: readonly string[];
+  /** The paths of all directories. Recorded images of released builds use this key. */
+  readonly folders: readonly string[];
   readonly files: readonly { readonly path: string; readonly bytes: Uint8Array; readonly modifiedMs: number }[];
   /** Hard links: maps each additional path of a file to its first path. */
   readonly links?: ReadonlyMap<string, string>;
@@ -20,11 +21,11 @@ export function imageOf(tree: FileTree, boots: number): DiskImage {
     if (other === undefined) first.set(file, path);
     else links.set(path, other);
   }
-  return { boots, directories: [...directoriesBelow(tree.root, "")], files, links };
+  return { boots, folders: [...directoriesBelow(tree.root, "")], files, links };
 }
 
 /** Restores the image into an empty tree, and makes it durable. */
-export function restore(tree: FileTree, { directories, files, links }: DiskImage): void {
+export function restore(tree: FileTree, { folders: directories, files, links }: DiskImage): void {
   for (const path of directories) tree.makeDirectory(path);
   for (const { path, bytes, modifiedMs } of files) {
     const first = links?.get(path);

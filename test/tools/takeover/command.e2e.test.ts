@@ -73,7 +73,7 @@ test("a start takes over without loading any of it, and an undo says what was wr
   const loaded = readFileSync(LOADED, "utf8").replaceAll("\\", "/").split("\n");
   expect(loaded.filter((path) => path.includes("/dist/node/")).length).toBeGreaterThan(20);
   expect(loaded.filter((path) => /\/dist\/.*(takeover\/|kraft)/.test(path))).toEqual([
-    expect.stringMatching(/before-start\.js$/),
+    expect.stringMatching(/node-startup-hook\.js$/),
   ]);
 
   expect(readFileSync(join(data, "kontiki/DO-NOT-DELETE.txt"), "utf8")).toContain("kontiki takeover undo");

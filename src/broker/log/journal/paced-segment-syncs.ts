@@ -1,6 +1,7 @@
 /**
- * Syncs the segments of a journal generation. A burst of these syncs would delay the journal's own fsyncs, for which
- * producers wait. So they are spread over the time in which the other half fills, as in PostgreSQL's checkpoints.
+ * The journal has two halves that are written in turn (journal.ts). Before a half is reused, the segments whose writes
+ * it holds must be synced. A burst of syncs would delay the journal's own fsyncs, for which producers wait. So they are
+ * spread over the time in which the other half fills, as in PostgreSQL's checkpoints.
  *
  *   other half   ░░░░░░░░░░░░░░░░························
  *   syncs        A   B   C   D  │ the rest is a margin for slow syncs
