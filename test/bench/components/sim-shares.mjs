@@ -3,8 +3,8 @@ import { Session } from "node:inspector/promises";
 
 /** Whoever is called by these works for them, whatever code it is: evidence decodes with production's codecs. */
 const OWNERS = [
-  [/\/simulator\/(probes|invariants|oracle|faults|health|permanent|rest-counts)/, "invariants"],
-  [/\/sim-host\/trace\.js/, "trace"],
+  [/\/simulator\/(probes|invariants|oracle|faults|cluster-health|permanent|leak-check)/, "invariants"],
+  [/\/sim-host\/event-trace-hash\.js/, "trace"],
 ];
 const PARTS = [
   [/\/simulator\//, "clients"],
