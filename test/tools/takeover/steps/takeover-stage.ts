@@ -119,7 +119,7 @@ export class TakeoverStage extends LiveStage {
 
   /** Of files that are not Kafka's. */
   ownPaths(id: number): readonly string[] {
-    const { files, directories: folders } = this.machine(id).disk.image();
+    const { files, folders } = this.machine(id).disk.image();
     return [...folders, ...files.map(({ path }) => path)].filter(isOurs);
   }
 
