@@ -129,7 +129,7 @@ test.each([false, true])("each batch has the verdict that it has without a pool 
   const cases = batches.flatMap((bytes) => changes.map((change) => ({ bytes, rules: { ...RULES, ...change } })));
   expect(offer(INLINE_BATCHES)).toEqual([]);
   const validate = requestValidator(world, pool);
-  const results = await Promise.all(cases.map(({ bytes, rules }) => validate(Buffer.from(bytes), rules)));
+  const results = await Promise.all(cases.map(async ({ bytes, rules }) => validate(Buffer.from(bytes), rules)));
   const brief = (one: Validated) => (one.ok ? { ...one, batch: Buffer.from(one.batch).toString("hex") } : one);
   expect(results.map(brief)).toEqual(
     cases.map(({ bytes, rules }) => brief(validateProduce(Buffer.from(bytes), rules))),
