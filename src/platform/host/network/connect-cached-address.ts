@@ -36,7 +36,7 @@ export async function connectKnownFirst<Connected>(
   const asked = names.resolve(name);
   const found = await Promise.race([asked.catch(() => null), sleep(HEAD_START_MS).then(() => null)]);
   const known = names.known.of(name);
-  // Also if DNS reports that the name does not exist.
+  // A prompt DNS response takes precedence, even if it reports that the name does not exist.
   if (found !== null || known.length === 0) return dial(lookupFor(await asked));
   const before = dial(lookupFor(known));
   const enough = before.then(
@@ -44,12 +44,12 @@ export async function connectKnownFirst<Connected>(
     () => sleep(LOOKUP_WAIT_MS).then(() => known),
   );
   const resolved = asked.catch(() => known);
-  const anew = Promise.race([resolved, enough]).then((found) => {
+  const fresh = Promise.race([resolved, enough]).then((found) => {
     const others = unknownAmong(found, known);
     return others.length === 0 ? before : dial(lookupFor(others));
   });
-  const first = await Promise.any([before, anew]).catch(() => anew);
-  for (const one of [before, anew])
+  const first = await Promise.any([before, fresh]).catch(() => fresh);
+  for (const one of [before, fresh])
     one.then(
       (connected) => connected !== first && drop(connected),
       () => undefined,
