@@ -498,6 +498,15 @@ describe("a partly authorized request", () => {
     ]);
   });
 
+  test("DeleteTopics reports a duplicate by the name or id that the request used", async () => {
+    const topics = [{ topicId: T }, { topicId: T }, { name: "other" }, { name: "other" }];
+    const { body } = await ask("DeleteTopics", 6, { topics }, []);
+    expect(body["responses"]).toMatchObject([
+      { name: null, topicId: T, errorCode: 42 },
+      { name: "other", topicId: NO_UUID, errorCode: 42 },
+    ]);
+  });
+
   test("CreateTopics omits the settings for a client that may not describe them", async () => {
     const { body } = await ask("CreateTopics", 7, { topics: [{ name: "new" }] }, ["create topic new"]);
     expect(body["topics"]).toMatchObject([

@@ -26,6 +26,7 @@ export const deleteTopics = handler("DeleteTopics", async (services, request, co
   if (!services.settings.flag("delete.topic.enable")) return { body: { responses: reject(asked, DISABLED) } };
   const isValid = (one: Named) => (one.name === null) !== (one.topicId === NO_UUID);
   const { unique, duplicates } = splitDuplicates(asked.filter(isValid), (one) => one.name ?? one.topicId);
+  const byNameOrId = new Map(asked.filter(isValid).map((one) => [one.name ?? one.topicId, one]));
   const { image } = services.coordination;
   const denials = new Map(unique.map((one) => [one, denial(context, image, one)]));
   const allowed = unique.filter((one) => denials.get(one) === null);
@@ -57,7 +58,7 @@ export const deleteTopics = handler("DeleteTopics", async (services, request, co
       asked.filter((one) => !isValid(one)),
       NOT_NAMED,
     ),
-    ...duplicates.map((name) => ({ name, ...errorFields(TOPIC_NAMED_TWICE) })),
+    ...duplicates.map((key) => ({ ...byNameOrId.get(key), ...errorFields(TOPIC_NAMED_TWICE) })),
   ];
   return { body: { responses } };
 });
