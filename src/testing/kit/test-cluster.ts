@@ -220,7 +220,7 @@ function callerOf(called: (...given: never[]) => unknown): string | null {
   const trace = { stack: "" };
   Error.captureStackTrace(trace, called);
   const site = /^\s*at (?:.*\()?(.+:\d+):\d+\)?$/m.exec(String(trace.stack))?.[1];
-  return site === undefined || /testing[\\/]control[\\/]/.test(site) ? null : site;
+  return site === undefined || /testing[\\/]kit[\\/]control[\\/]/.test(site) ? null : site;
 }
 
 function neverStruck(faults: readonly string[]): string {

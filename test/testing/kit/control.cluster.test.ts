@@ -97,7 +97,7 @@ describe("the calls", () => {
     await ok("POST /start");
     expect(await send("POST /close")).toMatchObject({
       status: 409,
-      json: { error: expect.stringMatching(/never triggered.*NOT_ENOUGH_REPLICAS/s) },
+      json: { error: expect.stringMatching(/^(?!.*kit\/control\/).*never triggered.*NOT_ENOUGH_REPLICAS/s) },
     });
     await kafka.close();
     expect(await send("GET /now")).toMatchObject({
