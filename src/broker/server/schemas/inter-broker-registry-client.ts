@@ -32,7 +32,8 @@ type Listed = readonly { readonly groupId: string; readonly protocolType: string
 /** Responses arrive in order, so lookups use a separate link, on which no request waits for parsing or disk I/O. */
 export function purposeOf({ method, target }: Pick<RegistryCall, "method" | "target">): "schemas" | "registrations" {
   const query = new URLSearchParams(target.replace(/^[^?]*/, ""));
-  return method === "GET" && query.get("format")?.toLowerCase() !== "serialized" ? "schemas" : "registrations";
+  const format = query.get("format")?.toLowerCase();
+  return method === "GET" && format !== "serialized" && format !== "resolved" ? "schemas" : "registrations";
 }
 
 export class PeerRegistry {

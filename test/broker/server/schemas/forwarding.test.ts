@@ -8,6 +8,7 @@ test.each([
   ["GET", "/schemas/ids/1", "schemas"],
   ["GET", "/schemas/ids/1/subjects?deleted=true", "schemas"],
   ["GET", "/schemas/ids/1?format=serialized", "registrations"],
+  ["GET", "/schemas/ids/1?format=resolved", "registrations"],
   ["GET", "/subjects/s/versions/1?deleted=true&form%61t=SERIALIZED", "registrations"],
   ["POST", "/subjects/s", "registrations"],
 ])("%s %s is forwarded on the connection for %s", (method, target, purpose) => {
