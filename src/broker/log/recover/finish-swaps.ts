@@ -23,7 +23,7 @@ export async function finishSwaps(
   const path = (name: string) => `${directory}/${name}`;
   for (const { base, bytes } of filesOf(entries, "log.swap")) {
     const end = await endOf(services, path(segmentName(base, "log.swap")), { base, bytes });
-    if (end === null) {
+    if (end === null || !(await replacesWholeSegments(services, directory, { base, end }))) {
       // The swap file is corrupt, so fall back to the old segments that remain.
       await markGaps(services, directory, base);
       await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log.damaged")));
@@ -46,6 +46,24 @@ export async function finishSwaps(
   for (const { name } of await disk.list(directory))
     if (/^\d{20}\.\w+\.swap$/.test(name)) await disk.rename(path(name), path(name.slice(0, -".swap".length)));
   return true;
+}
+
+/**
+ * Checksums cover neither a file's length nor its base offsets, yet a swap file's end offset decides which segments are
+ * removed. An intact swap file is not empty, does not end within a segment, and never replaces the active segment.
+ */
+async function replacesWholeSegments(
+  services: DirectoryServices,
+  directory: string,
+  { base, end }: { readonly base: number; readonly end: number },
+): Promise<boolean> {
+  const segments = filesOf(await services.disk.list(directory), "log");
+  const following = segments.find((one) => one.base >= end);
+  if (end === base || following === undefined) return false;
+  const last = segments.findLast((one) => one.base >= base && one.base < end);
+  if (following.base === end || last === undefined) return true;
+  // Compaction may have left a gap before the following segment.
+  return ((await endOf(services, `${directory}/${segmentName(last.base, "log")}`, last)) ?? Infinity) <= end;
 }
 
 /**
