@@ -27,6 +27,7 @@ export async function segmentFiles(
   entries: readonly DiskEntry[],
 ): Promise<readonly (SegmentFile & { readonly isSwap?: true })[]> {
   let segments: readonly (SegmentFile & { readonly isSwap?: true })[] = filesOf(directory, entries, "log");
+  const active = segments.reduce((max, { base }) => Math.max(max, base), -1);
   // A segment split creates its swap files from last to first. They are valid only once all of them exist.
   const unfinished = filesOf(directory, entries, "log.cleaned")[0]?.base ?? Infinity;
   for (const swap of filesOf(directory, entries, "log.swap").filter(({ base }) => base < unfinished)) {
@@ -38,6 +39,9 @@ export async function segmentFiles(
         return true;
       },
     });
+    // No checksum covers a base offset. Compaction never replaces the active segment, so such a swap file is corrupt:
+    // keep the later segments, and reading the log reports the overlap.
+    if (active > swap.base && last >= active) last = swap.base;
     segments = [...segments.filter(({ base }) => base < swap.base || base > last), { ...swap, isSwap: true }];
   }
   return segments.toSorted((a, b) => a.base - b.base);

@@ -92,6 +92,11 @@ test.each<[string, Files, string]>([
     { [logName(0)]: batches(0), [logName(0, "log.swap")]: flipped(batches(0), 70) },
     "damaged-log",
   ],
+  [
+    "a swap file that ends beyond the active segment",
+    { [logName(0, "log.swap")]: batches(0, 130), [logName(4)]: batches(4), [logName(6)]: batches(6) },
+    "damaged-log",
+  ],
   ["offsets that fall", { [logName(0)]: batches(0, 2, 2) }, "damaged-log"],
   ["leader epochs that fall", { [logName(0)]: joined(batchAt(0, { leaderEpoch: 2 }), batchAt(2)) }, "unusable-batch"],
   ["an end below the recovery point", { ...stoppedAt(4), [logName(0)]: batches(0) }, "short-log"],
