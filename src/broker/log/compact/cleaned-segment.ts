@@ -7,7 +7,7 @@ import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.j
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
-import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
+import { SEGMENT_KINDS, segmentName, SWAP_END } from "../files/file-names.js";
 import { writeSmallFile, writeTail } from "../files/small-files.js";
 import { PacedJob } from "../pace/background-io-pacer.js";
 import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
@@ -98,9 +98,12 @@ export class CleanedSegment {
     await this.#sync(this.#file.path, this.#file.sync());
     await this.#writeSynced("index", indexes.offsets.encode());
     await this.#writeSynced("timeindex", indexes.times.encode());
+    await this.#writeSynced(SWAP_END, Buffer.from(String(this.segment.next)));
+    this.indexKinds.push("index", "timeindex");
     const { aborted } = this.segment;
     if (aborted === null) return;
-    await this.#syncIndex("txnindex");
+    this.indexKinds.push("txnindex", "txnsum");
+    await this.#syncFile("txnindex");
     await this.#writeSynced("txnsum", aborted.checksum);
     aborted.isDirty = false;
   }
@@ -120,12 +123,11 @@ export class CleanedSegment {
 
   async #writeSynced(kind: string, bytes: Uint8Array): Promise<void> {
     writeSmallFile(this.services.disk, this.#path(kind), bytes);
-    await this.#syncIndex(kind);
+    await this.#syncFile(kind);
   }
 
-  async #syncIndex(kind: string): Promise<void> {
+  async #syncFile(kind: string): Promise<void> {
     const { disk } = this.services;
-    this.indexKinds.push(kind);
     // Opened outside `#sync`: the file is missing if the directory was just renamed, which is not a sync failure.
     const file = disk.open(this.#path(kind));
     const synced = file.sync();
@@ -155,7 +157,7 @@ export class CleanedSegment {
   async discard(): Promise<void> {
     this.close();
     await this.services.reclaimer.remove(this.#path("log"), async () => {
-      for (const kind of SEGMENT_KINDS) await this.services.disk.unlink(this.#path(kind));
+      for (const kind of [...SEGMENT_KINDS, SWAP_END]) await this.services.disk.unlink(this.#path(kind));
     });
   }
 

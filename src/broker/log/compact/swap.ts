@@ -10,7 +10,7 @@
  * Unless disk space is low, the old files are kept for `file.delete.delay.ms` for reads in progress. Apache Kafka uses
  * the same names in the same order.
  */
-import { INDEX_KINDS, segmentName } from "../files/file-names.js";
+import { INDEX_KINDS, segmentName, SWAP_END } from "../files/file-names.js";
 import { Segment } from "../segment.js";
 import type { CleanedSegment } from "./cleaned-segment.js";
 import type { CompactionParts } from "./types.js";
@@ -58,6 +58,7 @@ export async function swapIn(
   await disk.syncDirectory(files.directory);
   await move(fresh, path("log"));
   await disk.syncDirectory(files.directory);
+  await disk.unlink(path(SWAP_END, ".cleaned"));
   for (const kind of cleaned.indexKinds) await renameIndex(kind, ".swap", "");
   if (fresh.aborted !== null) fresh.aborted.renamedFile = null;
   txnFile.retire();

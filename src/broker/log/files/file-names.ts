@@ -42,6 +42,9 @@ export function parseSegmentName(name: string): { readonly base: number; readonl
   return match === null ? null : { base: Number(match[1]), suffix: match[2] ?? "" };
 }
 
+/** `X.end.cleaned` holds the end offset of a compacted segment as text, until its swap has completed. */
+export const SWAP_END = "end";
+
 export const partitionDirName = (topic: string, partition: number): string => `${topic}-${partition}`;
 
 export function parsePartitionDirName(name: string): { readonly topic: string; readonly partition: number } | null {

@@ -7,7 +7,7 @@
  *   only *.cleaned       nothing was replaced, so recovery deletes these files
  */
 import type { DiskEntry } from "../../../platform/world/disk.js";
-import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName, SUSPECT } from "../files/file-names.js";
+import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName, SUSPECT, SWAP_END } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { scanBatches } from "./batch-scan.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
@@ -50,13 +50,16 @@ export async function finishSwaps(
 
 /**
  * Checksums cover neither a file's length nor its base offsets, yet a swap file's end offset decides which segments are
- * removed. An intact swap file is not empty, does not end within a segment, and never replaces the active segment.
+ * removed. Compaction therefore records that offset. Version 0.4.0 and older did not, but an intact swap file is not
+ * empty, does not end within a segment, and never replaces the active segment.
  */
 async function replacesWholeSegments(
   services: DirectoryServices,
   directory: string,
   { base, end }: { readonly base: number; readonly end: number },
 ): Promise<boolean> {
+  const recorded = await services.disk.readFile(`${directory}/${segmentName(base, SWAP_END)}.cleaned`);
+  if (recorded !== null) return Buffer.from(recorded).toString() === String(end);
   const segments = filesOf(await services.disk.list(directory), "log");
   const following = segments.find((one) => one.base >= end);
   if (end === base || following === undefined) return false;

@@ -71,6 +71,22 @@ test.each<[string, (swap: Buffer) => Buffer]>([
   expect(segments()).toEqual(before);
 });
 
+test.each<[string, (swap: Buffer) => Buffer]>([
+  ["ends exactly with a later segment", withLastOffset(3)],
+  ["lacks its last batch", (swap) => swap.subarray(0, swap.length / 2)],
+])("the recorded end offset exposes a swap file that %s after the old segment is gone", async (_, corrupt) => {
+  const { disk, life } = await written(7, 600);
+  const later = Buffer.from(disk.file(path(2)));
+  writeSmallFile(life.view, path(0, "log.swap"), corrupt(Buffer.from(disk.file(path(0)))));
+  writeSmallFile(life.view, path(0, "end.cleaned"), Buffer.from("2"));
+  writeSmallFile(life.view, `data/t-0/${COMPACTED}`, encodeMark(6));
+  await life.view.unlink(path(0));
+  life.kill();
+  const log = await openLog(await new Incarnation(disk).open(), SETTINGS);
+  expect(log.recovery).toMatchObject({ lostBelowDurable: true, damagedAt: 0 });
+  expect(disk.file(path(2))).toEqual(later);
+});
+
 test.each([[[2]], [[2, 1]], [[2, 1, 0]]])(
   "an intact swap before a gap completes without segments %j",
   async (removed) => {
