@@ -132,11 +132,17 @@ scaling:
   rebalanceOnScaleUp: false # true reassigns partitions to new brokers immediately
   throttle: 50MiB # bytes per second, for partition reassignment
   wait: 4m # how long to wait for new nodes and for an unhealthy cluster; keep it below Helm's --timeout, or Helm does not show the reason
-  # These values apply to the hook Jobs and `helm test`, and except for `resources` also to backups:
+  # These values apply to the hook Jobs, `balance` and `helm test`, and except for `resources` also to backups:
   resources: {} # small requests and the nodes' limits if empty
   podAnnotations: {} # override the nodes' pod annotations
   podLabels: {}
   sidecarQuitUrl: "" # called at the end if a service mesh's proxy would keep the pod running: http://localhost:15020/quitquitquit for Istio
+
+# A CronJob that runs `kontiki brokers balance`. Changing these values does not restart any node.
+balance:
+  schedule: "" # such as "0 4 * * 0"; no CronJob if empty
+  timeZone: "" # such as Europe/Oslo; the time zone of the Kubernetes control plane if empty
+  throttle: "" # bytes per second; scaling.throttle if empty
 
 # A CronJob that runs `kontiki backup`, see docs/operate/backup.md. Set s3.url or existingClaim. Changing these values does not restart any node.
 backup:

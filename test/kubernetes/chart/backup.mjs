@@ -10,7 +10,7 @@ import { authority } from "../certificates.mjs";
 import { podOf, templateOf } from "./restricted.mjs";
 import { startNode } from "./settings.mjs";
 
-const jobOf = (objects) => objects.find((one) => one.kind === "CronJob");
+export const jobOf = (objects) => objects.find((one) => one.kind === "CronJob");
 const untrue = (facts) => Object.keys(facts).filter((what) => !facts[what]);
 
 /**
@@ -18,7 +18,7 @@ const untrue = (facts) => Object.keys(facts).filter((what) => !facts[what]);
  * @param secrets files by the name of their Secret; "token" is the service account's
  * @returns a function that runs the pod's command, or another, with nothing but the pod's variables
  */
-function podAt(root, folder, job, secrets, addresses) {
+export function podAt(root, folder, job, secrets, addresses) {
   const { volumes, containers } = podOf(job);
   const placed = (text) =>
     Object.entries(addresses).reduce(
@@ -43,9 +43,9 @@ function podAt(root, folder, job, secrets, addresses) {
     promisify(execFile)(process.execPath, [join(folder, "kontiki"), ...words.map(placed)], { env, timeout: 60_000 });
 }
 
-const filesIn = (folder) =>
+export const filesIn = (folder) =>
   Object.fromEntries(readdirSync(folder).map((key) => [key, readFileSync(join(folder, key))]));
-const BOOTSTRAP = "r-kontiki.shop.svc.cluster.local:9092";
+export const BOOTSTRAP = "r-kontiki.shop.svc.cluster.local:9092";
 
 /** Refuses everything but a token, over TLS, and remembers who asked for what. test/harness/foreign/s3 has real servers. */
 async function refusingS3() {

@@ -10,6 +10,7 @@ import { pathToFileURL } from "node:url";
 import { apiServer } from "./api.mjs";
 import { checkApplied } from "./applied.mjs";
 import { checkBackup } from "./backup.mjs";
+import { checkBalance } from "./balance.mjs";
 import { checkConsole } from "./console.mjs";
 import { checkDisks } from "./disks.mjs";
 import { checkLargeMachines } from "./large-machines.mjs";
@@ -556,5 +557,7 @@ await checkBackup({
   rendered,
   objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/single.yaml"], ...set(...pairs))),
 });
+const objectsWith = async (...pairs) => objectsOf(await render(4, ...set(...pairs)));
+await checkBalance({ check, folder: app.folder, rendered, objectsWith });
 app.remove();
 end();
