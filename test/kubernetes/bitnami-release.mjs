@@ -1,36 +1,27 @@
 /** A release with the objects, names, user and layout of Bitnami's Kafka chart, and real Apache Kafka in its pods. */
-import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { configured, POD_FILE } from "./bitnami.mjs";
 import { apply, k, RELEASE } from "./cluster.mjs";
 import { loadImage } from "./images.mjs";
-import { run } from "./processes.mjs";
+import { fetchKafkaJars, withJava } from "./kafka-image.mjs";
 import { NAMESPACE } from "./target.mjs";
 
 export const KAFKA_VERSION = "3.9.2";
 const IMAGE = `localhost/bitnami-kafka:${KAFKA_VERSION}`;
-const CACHE =
-  process.env.KONTIKI_FOREIGN_CACHE ?? join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kontiki-foreign");
 const LABELS = { "app.kubernetes.io/name": "kafka", "app.kubernetes.io/part-of": "kafka" };
 const ITS_OWN = "app.kubernetes.io/part-of=kafka";
 
-/** Of this machine's JDK, and the jars that the tests with real Kafka have fetched. */
 export async function loadKafkaImage() {
-  const jars = join(CACHE, `jars-${KAFKA_VERSION}`);
-  if (!existsSync(jars)) throw new Error(`there is no ${jars}: test/harness/foreign/run.sh takeover fetches it`);
-  await loadImage(IMAGE, async (folder) => {
-    const modules = "java.se,jdk.unsupported,jdk.management,jdk.crypto.ec";
-    await run("jlink", ["--add-modules", modules, "--output", `${folder}/java`], { forMs: 180_000 });
-    const scripts = ["bitnami.mjs", "bitnami-pod.mjs"].map((file) => [`/app/${file}`, join(import.meta.dirname, file)]);
-    return {
-      files: { "/opt/java": `${folder}/java`, "/opt/kafka": jars, ...Object.fromEntries(scripts) },
-      // libzip.so brings the system libraries that the JDK needs.
-      programs: { "/opt/java/lib/libzip.so": `${folder}/java/lib/libzip.so`, "/bin/cat": "/bin/cat" },
+  const jars = await fetchKafkaJars(KAFKA_VERSION);
+  const scripts = ["bitnami.mjs", "bitnami-pod.mjs"].map((file) => [`/app/${file}`, join(import.meta.dirname, file)]);
+  await loadImage(IMAGE, (directory) =>
+    withJava(directory, {
+      files: { "/opt/kafka": jars, ...Object.fromEntries(scripts) },
+      programs: { "/bin/cat": "/bin/cat" },
       entrypoint: ["/usr/bin/node", "/app/bitnami-pod.mjs"],
       user: "1001:1001",
-    };
-  });
+    }),
+  );
 }
 
 function poolObjects(pool, replicas, text) {

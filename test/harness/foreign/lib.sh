@@ -30,13 +30,14 @@ find_jars() {
   jars="$folder/*"
 }
 
-# find_servers VERSION: has Apache Kafka of that version, and its ZooKeeper if it has one, in the cache's folder jars-VERSION. Fails with $why.
+# find_servers VERSION [PROFILE]: fetches that version of Apache Kafka, with its ZooKeeper if it has one, into the
+# cache's directory jars-VERSION[-PROFILE]. Fails with $why.
 find_servers() {
-  local folder="$KONTIKI_FOREIGN_CACHE/jars-$1"
+  local folder="$KONTIKI_FOREIGN_CACHE/jars-$1${2:+-$2}"
   [ -f "$folder/kafka_2.13-$1.jar" ] && return 0
   have mvn maven || { why="there is no Maven and none can be installed"; return 1; }
   rm -rf "$folder" "$folder.new"
-  mvn -q -B -f pom.xml -Dkafka="$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$folder.new" >&2 && mv "$folder.new" "$folder" || { why="Maven cannot fetch Kafka $1"; return 1; }
+  mvn -q -B -f pom.xml -Dkafka="$1" ${2:+-P "$2"} dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$folder.new" >&2 && mv "$folder.new" "$folder" || { why="Maven cannot fetch Kafka $1"; return 1; }
 }
 
 # find_client VERSION: sets $client to the class path of the Java client of that version alone. After find_jars.
