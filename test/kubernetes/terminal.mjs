@@ -3,9 +3,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT, run } from "./processes.mjs";
-import { commandOf, NAMESPACE, startLocally } from "./target.mjs";
+import { commandOf, NAMESPACE, runLocally, startLocally } from "./target.mjs";
 
-const PAGES = ["deploy/README.md", "docs/operate/kubernetes-backup.md", "docs/operate/kubernetes-disks.md"];
+const PAGES = [
+  "deploy/README.md",
+  "docs/operate/kubernetes-backup.md",
+  "docs/operate/kubernetes-connect.md",
+  "docs/operate/kubernetes-disks.md",
+];
 
 /** Returns the code blocks between this heading and the next in the chart's pages. */
 export function blocksOf(heading) {
@@ -66,6 +71,11 @@ export class Terminal {
   run(commands, forMs = 900_000) {
     // `timeout` also ends what the shell has started.
     return run("timeout", [String(forMs / 1_000), "bash", ...this.#words(commands)], { forMs: forMs + 10_000 });
+  }
+
+  /** For commands that connect to a forwarded port. */
+  runLocally(commands) {
+    return runLocally(["timeout", "120", "bash", ...this.#words(commands)], { forMs: 130_000 });
   }
 
   /** For commands that keep running. */

@@ -8,6 +8,7 @@
  *   isByName   true if it only runs when it is named
  *   play       runs it, and returns its figures
  */
+import { CONNECT } from "./connect.mjs";
 import { LARGE_MACHINES } from "./large-machines.mjs";
 import { LIFECYCLE } from "./lifecycle.mjs";
 import { NAMES } from "./names.mjs";
@@ -35,5 +36,6 @@ export const SCENARIOS = {
   ...LARGE_MACHINES,
   ...RUNBOOKS,
   ...SCHEMAS,
+  ...CONNECT,
   ...TAKEOVERS,
 };
