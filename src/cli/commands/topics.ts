@@ -15,6 +15,7 @@ import { type Moment, withDay } from "../../platform/format/times.js";
 import { wallMs } from "../../platform/host/disk/read-user-file.js";
 import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-topic-plan.js";
 import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
+import { forEachTopic } from "../../tools/common/for-each-topic.js";
 import { nodeIds } from "../../tools/common/parse-option-values.js";
 import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/progress-line.js";
@@ -52,16 +53,20 @@ export function topicsCommands(program: Command): void {
   topics
     .command("list")
     .description("List topics")
+    .argument("[pattern]", "A name with * for any text, or a regular expression for the whole name")
     .option("--internal", "Include internal topics")
     .option("--size", "Show disk usage, largest topic first")
-    .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
-    .onCluster("read", async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
-      (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
-    );
+    .examples("kontiki topics list", "kontiki topics list 'orders*' --size", "kontiki topics list --internal --json")
+    .onCluster("read", async (client, pattern: string | undefined, given: { internal?: boolean; size?: boolean }) => {
+      const { internal = false, size = false } = given;
+      const { topicMatcher } = await import("../../tools/copy/topic-selection.js");
+      const matches = pattern === undefined ? undefined : topicMatcher(pattern);
+      return (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size, matches });
+    });
 
   topics
-    .command("create <name>")
-    .description("Create a topic")
+    .command("create <name...>")
+    .description("Create topics")
     .option("--partitions <count>", "Number of partitions (default: num.partitions of the cluster)", count)
     .option(
       "--replicas <count>",
@@ -71,35 +76,42 @@ export function topicsCommands(program: Command): void {
     .option("--config <name=value>", "Topic setting; repeatable", settings)
     .option("--if-not-exists", "Succeed without changes if the topic already exists")
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=7d")
-    .onCluster("write", async (client, name: string, options: CreateGiven) => {
+    .onCluster("write", async (client, names: readonly string[], options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
       const { createTopic, createUnlessExists } = await import("../../tools/cluster/topics.js");
-      return (options.ifNotExists ? createUnlessExists : createTopic)(client, name, { partitions, replicas, configs });
+      const create = options.ifNotExists ? createUnlessExists : createTopic;
+      return forEachTopic(names, (name) => create(client, name, { partitions, replicas, configs }));
     });
 
   topics
-    .command("describe <name>")
-    .description("Show the settings, retention, replicas, offsets and size of a topic")
+    .command("describe <name...>")
+    .description("Show the settings, retention, replicas, offsets and size of topics")
     .examples("kontiki topics describe orders")
-    .onCluster("read", async (client, name: string) =>
-      (await import("../../tools/cluster/topics.js")).describeTopic(client, name),
-    );
+    .onCluster("read", async (client, names: readonly string[]) => {
+      const { describeTopic } = await import("../../tools/cluster/topics.js");
+      return forEachTopic(names, (name) => describeTopic(client, name));
+    });
 
   topics
-    .command("delete <name>")
-    .summary("Delete a topic and all its records")
+    .command("delete <name...>")
+    .summary("Delete topics and all their records")
     .description(
-      "Delete a topic and all its records. On a terminal, the command shows the record count and asks for confirmation.",
+      "Delete topics and all their records. On a terminal, the command shows the record count and asks for confirmation.",
     )
     .option("--dry-run", "Only show how many records would be deleted")
     .option("--yes", "Do not ask for confirmation")
     .option("--delete-schemas", "For the _schemas topic: accept the loss of the registry's schemas")
     .option("--if-exists", "Do not fail if the topic does not exist")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
-    .onCluster("write", async (client, name: string, given: DeleteGiven) => {
-      const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/confirm-topic-change.js");
-      const result = await (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
-      if (!given.json && (result.data as { readonly deleted: boolean }).deleted) note(DELAYED_DELETION);
+    .onCluster("write", async (client, names: readonly [string, ...string[]], given: DeleteGiven) => {
+      const { deleteAfterAsking, deleteIfExists, deleteSeveral } =
+        await import("../../tools/apply/confirm-topic-change.js");
+      const { ifExists = false } = given;
+      const result = await (names.length > 1
+        ? deleteSeveral(client, names, { ...cautionOf(given), ifExists })
+        : (ifExists ? deleteIfExists : deleteAfterAsking)(client, names[0], cautionOf(given)));
+      const outcomes = [result.data].flat() as readonly { readonly deleted?: boolean }[];
+      if (!given.json && outcomes.some(({ deleted }) => deleted)) note(DELAYED_DELETION);
       return result;
     });
 

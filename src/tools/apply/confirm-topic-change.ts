@@ -13,7 +13,8 @@ import type { ClusterFile } from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/topics-risking-data-loss.js";
 import type { Change } from "../cluster-file/plan-cluster-changes.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
-import { countRecords, lossTable, lossText } from "../common/topic-deletion-record-counts.js";
+import { countRecords, lossTable, lossText, type TopicLoss } from "../common/topic-deletion-record-counts.js";
+import { forEachTopic } from "../common/for-each-topic.js";
 import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";
 import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schemas-topic-deletion-guard.js";
@@ -33,35 +34,88 @@ export interface Caution extends SchemaConsent {
 }
 
 export function deleteAfterAsking(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
-  const { dryRun, ask } = caution;
   return withClusterClient(client, async (cluster) => {
     const id = await untilKnown(client, name);
     const [loss] = await countRecords(cluster, [name]);
-    if (loss === undefined && dryRun) await existingTopic(client, name, `cannot count the records of topic ${name}`);
-    const lost = loss === undefined ? "all its records" : lossText([loss]);
-    const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
-    const schemas = await schemaLoss(client, name);
-    const warnings = requireSchemaConsent(schemas, caution);
-    const withWarnings = (text: string) => [...warnings, text].join("\n");
-    const data = { name, partitions, records, uncountedPartitions, ...(schemas !== null && { schemaLoss: schemas }) };
-    if (dryRun) {
-      await rejectInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
-      return { text: withWarnings(`would delete ${name} with ${lost}; ${NOTHING}`), data: { ...data, deleted: false } };
-    }
+    if (loss === undefined && caution.dryRun)
+      await existingTopic(client, name, `cannot count the records of topic ${name}`);
+    const { change, warnings, finish } = await prepareDeletion(client, { name, id, loss }, caution);
     const list = loss === undefined ? `${name}, which is not visible to this user` : lossTable([loss]);
-    if (!(await ask(withWarnings(`This topic will be deleted with all its records:\n${list}`))))
+    if (caution.dryRun) await rejectInvalid(cluster, [change]);
+    else if (!(await caution.ask([...warnings, "This topic will be deleted with all its records:", list].join("\n"))))
       throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
-    await deleteTopic(client, name, { ...caution, id });
-    return { text: withWarnings(`deleted ${name} with ${lost}`), data: { ...data, deleted: true } };
+    return finish();
   });
+}
+
+/** Checks all topics and asks once, before it deletes any. */
+export function deleteSeveral(
+  client: KafkaClient,
+  names: readonly string[],
+  caution: Caution & { readonly ifExists: boolean },
+): Promise<CommandResult> {
+  return withClusterClient(client, async (cluster) => {
+    const ids = new Map<string, Uuid>();
+    const problems: string[] = [];
+    const sinceMs = client.reach.clock.nowMs();
+    for (const name of new Set(names)) {
+      try {
+        ids.set(name, await untilKnown(client, name, sinceMs));
+        await existingTopic(client, name, `cannot delete topic ${name}`);
+      } catch (error) {
+        if (!(error instanceof UserError)) throw error;
+        const { message } = error;
+        if (!caution.ifExists || !isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) problems.push(message);
+      }
+    }
+    if (problems.length > 0) throw new UserError([...problems, NOTHING].join("\n"));
+    const losses = await countRecords(cluster, [...ids.keys()]);
+    const deletions = new Map<string, Awaited<ReturnType<typeof prepareDeletion>>>();
+    for (const [name, id] of ids) {
+      const loss = losses.find(({ topic }) => topic === name);
+      deletions.set(name, await prepareDeletion(client, { name, id, loss }, caution));
+    }
+    const changes = [...deletions.values()].map(({ change }) => change);
+    await rejectInvalid(cluster, changes, NOTHING);
+    const warnings = [...deletions.values()].flatMap((one) => one.warnings);
+    const question = [...warnings, "These topics will be deleted with all their records:", lossTable(losses)];
+    if (!caution.dryRun && ids.size > 0 && !(await caution.ask(question.join("\n"))))
+      throw new UserError(`deleting the topics was not confirmed; ${NOTHING}`);
+    return forEachTopic(names, (name) => deletions.get(name)?.finish() ?? Promise.resolve(absent(name)));
+  });
+}
+
+/** Applies the guard for schemas. `finish` deletes the topic, unless this is a dry run. */
+async function prepareDeletion(
+  client: KafkaClient,
+  { name, id, loss }: { readonly name: string; readonly id: Uuid; readonly loss: TopicLoss | undefined },
+  caution: Caution,
+) {
+  const lost = loss === undefined ? "all its records" : lossText([loss]);
+  const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
+  const schemas = await schemaLoss(client, name);
+  const warnings = requireSchemaConsent(schemas, caution);
+  const data = { name, partitions, records, uncountedPartitions, ...(schemas !== null && { schemaLoss: schemas }) };
+  const change: Change = { kind: "delete-topic", line: null, name, partitions: partitions ?? 0 };
+  const finish = async (): Promise<CommandResult> => {
+    if (!caution.dryRun) await deleteTopic(client, name, { ...caution, id });
+    const text = caution.dryRun ? `would delete ${name} with ${lost}; ${NOTHING}` : `deleted ${name} with ${lost}`;
+    return { text: [...warnings, text].join("\n"), data: { ...data, deleted: !caution.dryRun } };
+  };
+  return { change, warnings, finish };
+}
+
+function absent(name: string): CommandResult {
+  const data = { name, partitions: 0, records: 0, uncountedPartitions: 0, deleted: false };
+  return { text: `${name} does not exist`, data };
 }
 
 /** Like `deleteAfterAsking`, but succeeds if the topic does not exist. */
 export function deleteIfExists(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
   return deleteAfterAsking(client, name, caution).catch((error: unknown) => {
     if (!isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
-    const data = { name, partitions: 0, records: 0, uncountedPartitions: 0, deleted: false };
-    return { text: `${name} does not exist; ${NOTHING}`, data };
+    const { text, data } = absent(name);
+    return { text: `${text}; ${NOTHING}`, data };
   });
 }
 
@@ -158,17 +212,21 @@ async function alterations(client: KafkaClient, name: string, settings: Settings
  *
  * @throws UserError
  */
-async function untilKnown(client: KafkaClient, name: string): Promise<Uuid> {
+async function untilKnown(client: KafkaClient, name: string, sinceMs = client.reach.clock.nowMs()): Promise<Uuid> {
   const { clock } = client.reach;
-  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
+  for (const untilMs = sinceMs + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
     const topic = await describeTopic(client, name);
     if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return topic.id;
     if (clock.nowMs() >= untilMs) await accepted(client, name, `cannot delete topic ${name}`, topic, "DeleteTopics");
   }
 }
 
-async function rejectInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
+async function rejectInvalid(
+  cluster: ClusterClient,
+  changes: readonly Change[],
+  ...footer: readonly string[]
+): Promise<void> {
   const up = (await cluster.first.metadata([])).brokers.length;
   const problems = await validate(cluster, changes, { up, planned: null });
-  if (problems.length > 0) throw new UserError(problems.map(({ message }) => message).join("\n"));
+  if (problems.length > 0) throw new UserError([...problems.map(({ message }) => message), ...footer].join("\n"));
 }

@@ -51,14 +51,23 @@ export function topicSummary({ name, partitions }: TopicDescription) {
 
 export async function listTopics(
   client: KafkaClient,
-  options: { readonly internal: boolean; readonly size?: boolean },
+  options: {
+    readonly internal: boolean;
+    readonly size?: boolean;
+    readonly matches?: ((name: string) => boolean) | undefined;
+  },
 ): Promise<CommandResult> {
   const topics = (await describeTopics(client, null))
     .filter(({ isInternal }) => options.internal || !isInternal)
+    .filter(({ name }) => options.matches?.(name) ?? true)
     .map(topicSummary)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const cells = (topic: (typeof topics)[number]) => [topic.name, topic.partitions, topic.replicas, topic.unhealthy];
-  if (topics.length === 0) return { text: "no topics", data: topics };
+  if (topics.length === 0)
+    return {
+      text: options.matches ? "no topic's whole name matches the pattern; use * for any text" : "no topics",
+      data: topics,
+    };
   if (options.size !== true) return { text: table(LISTED, topics.map(cells)), data: topics };
   const { sizes, missing } = await topicSizes(client);
   const sized = topics

@@ -94,6 +94,9 @@ export class TopicSelection {
   }
 }
 
+/** For listing, where a shell-style `*` is accepted as well. @throws UsageError */
+export const topicMatcher = (pattern: string) => matcherOf("pattern", fromGlob(pattern) ?? pattern).matches;
+
 function matcherOf(option: string, word: string): Matcher {
   if (!isPattern(word)) return { option, word, matches: (name) => name === word };
   try {
