@@ -1,4 +1,5 @@
 /** Starts and stops nodes and other processes for tests, harnesses and benchmarks. launch.d.mts describes the API. */
+import "./no-profile.mjs";
 import { spawn } from "node:child_process";
 import { closeSync } from "node:fs";
 import { join } from "node:path";

@@ -42,6 +42,7 @@ function withRealNodes({ test, ...rest }: TestProjectInlineConfiguration): TestP
 export default defineConfig({
   test: {
     pool: "forks",
+    env: { KONTIKI_PROFILE: "none" }, // a developer's current profile may be a production cluster
     maxWorkers: 2,
     setupFiles: ["test/claim-ports.mts"],
     experimental: { fsModuleCache: true }, // or each project would transform the sources again

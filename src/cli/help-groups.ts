@@ -17,7 +17,7 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
   ["Access:", ["users", "acls", "quotas"]],
   ["Scale and repair:", ["brokers", "disks", "voters", "scale", "quorum"]],
   ["Test and measure:", ["perf", "control", "simulate", "compare", "lab"]],
-  ["Shell:", ["completion", "help"]],
+  ["Shell:", ["profile", "completion", "help"]],
 ];
 
 export function headingOf(command: string): string | null {

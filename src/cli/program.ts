@@ -21,6 +21,7 @@ import { labCommands } from "./commands/lab.js";
 import { nodeCommand } from "./commands/node.js";
 import { perfCommand } from "./commands/perf.js";
 import { produceCommand } from "./commands/produce.js";
+import { profileCommands } from "./commands/profile.js";
 import { quorumCommands } from "./commands/quorum.js";
 import { quotasCommands } from "./commands/quotas.js";
 import { restoreCommand } from "./commands/restore.js";
@@ -80,6 +81,7 @@ const COMMANDS = [
   compareCommand,
   zookeeperCommand,
   labCommands,
+  profileCommands,
   completionCommands,
 ] as const;
 
@@ -108,5 +110,7 @@ export function makeProgram(): Command {
 
 export function run(): Promise<unknown> {
   const program = makeProgram();
-  return program.parseAsync(inOurWords(program, commandLine()), { from: "user" });
+  const words = inOurWords(program, commandLine());
+  program.isTranslated = commandLine().some((word) => !words.includes(word));
+  return program.parseAsync(words, { from: "user" });
 }

@@ -6,6 +6,7 @@ import { environment, exit, printError } from "../platform/host/process/args-env
 import type { KafkaClient } from "../client/cluster/single-broker-client.js";
 import { isDenied, rejectionIn, traceOf, UsageError } from "../client/cluster/errors.js";
 import { containerBroker } from "./connect/container-default-broker.js";
+import { applyProfile } from "./connect/select-profile.js";
 import { duration } from "./option-value-parsers.js";
 import {
   addresses,
@@ -91,6 +92,9 @@ const commandConfigOption = () =>
     "Brokers, authentication and TLS settings: a Kafka client's or kcat's properties file, or a node's configuration file",
   ).env("KONTIKI_COMMAND_CONFIG");
 
+const profileOption = () =>
+  new Option("--profile <profile>", 'A saved cluster, or "none" (default: the current profile)').env("KONTIKI_PROFILE");
+
 export const throttleOption = () =>
   new Option(
     "--throttle <size>",
@@ -108,6 +112,8 @@ type Action = Parameters<CommanderCommand["action"]>[0];
 
 /** One command of the program, or a group of them. */
 export class Command extends CommanderCommand {
+  /** Set on the program if its command line has the syntax of Kafka's scripts or kcat. */
+  isTranslated = false;
   #usage = USAGE;
   #examples: readonly string[] = [];
   #onUnknown: (word: string) => string | null = () => null;
@@ -142,10 +148,7 @@ export class Command extends CommanderCommand {
   override action(run: Action): this {
     return super.action(async (...given: unknown[]) => {
       try {
-        const { commandConfig, clientFile } = this.opts<Partial<ClusterOptions>>();
-        if (commandConfig !== undefined)
-          (await import("./connect/apply-client-config-file.js")).applyClientFile(this, commandConfig, clientFile);
-        this.aimSuggestionsAt(this.opts<Partial<ClusterOptions>>().bootstrap ?? null);
+        if (this.readsVariable("KONTIKI_BOOTSTRAP")) await this.#selectCluster();
         await run.apply(this, given);
       } catch (error) {
         fail(error, this.#usage);
@@ -153,10 +156,22 @@ export class Command extends CommanderCommand {
     });
   }
 
+  async #selectCluster(): Promise<void> {
+    if (this.readsVariable("KONTIKI_PROFILE")) await applyProfile(this, this.#root().isTranslated);
+    const { commandConfig, clientFile } = this.opts<ClusterOptions>();
+    if (commandConfig !== undefined)
+      (await import("./connect/apply-client-config-file.js")).applyClientFile(this, commandConfig, clientFile);
+    this.aimSuggestionsAt(this.opts<ClusterOptions>().bootstrap);
+  }
+
+  readsVariable(name: string): boolean {
+    return this.options.some(({ envVar }) => envVar === name);
+  }
+
   /** Whether the subcommand selected by these arguments accepts --bootstrap. */
   takesBootstrap([word, ...rest]: readonly string[]): boolean {
     const next = this.subcommands().find((one) => one.name() === word) ?? this.defaultSubcommand();
-    return next?.takesBootstrap(rest) ?? this.options.some((one) => one.attributeName() === "bootstrap");
+    return next?.takesBootstrap(rest) ?? this.readsVariable("KONTIKI_BOOTSTRAP");
   }
 
   #root(): Command {
@@ -250,9 +265,9 @@ export class Command extends CommanderCommand {
     });
   }
 
-  /** Adds --bootstrap-server and --command-config, and also --json unless the command defines it. */
+  /** Adds --bootstrap-server, --command-config and --profile, and also --json unless the command defines it. */
   clusterOptions(): this {
-    this.addOption(bootstrapOption()).addOption(commandConfigOption());
+    this.addOption(bootstrapOption()).addOption(commandConfigOption()).addOption(profileOption());
     return this.options.some((one) => one.long === "--json") ? this : this.json();
   }
 
@@ -295,7 +310,7 @@ export async function runOnCluster(
 }
 
 /** Options that come first in the help. */
-const FIRST: readonly string[] = ["commandConfig", "bootstrap"];
+const FIRST: readonly string[] = ["profile", "commandConfig", "bootstrap"];
 
 /** Options up to this width have their description on the same line, and longer options on the next. */
 const TERM_WIDTH = 26;

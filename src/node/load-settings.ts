@@ -110,7 +110,16 @@ export function loadClientSettings(
 ): ReadonlyMap<string, string> {
   const found = readInputFile(absolutePath(file));
   if ("wrong" in found) throw new SettingsError(found.wrong);
-  const values = new Map(parse(decodeText(found).text).values);
+  return resolveClientSettings(file, parse(decodeText(found).text).values, environment);
+}
+
+/** @throws SettingsError */
+export function resolveClientSettings(
+  file: string,
+  given: ReadonlyMap<string, string>,
+  environment: Environment,
+): ReadonlyMap<string, string> {
+  const values = new Map(given);
   rejectUnresolved(resolveValues(values, environment), () => file);
   return values;
 }

@@ -1,6 +1,7 @@
 // Runs the command in the README of each example, and checks that it succeeds and leaves no temporary files.
 //
 //   node test/project/examples.mjs [NAME...]     all examples if none is named
+import "../no-profile.mjs";
 import { spawnSync } from "node:child_process";
 import { appendFileSync, chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

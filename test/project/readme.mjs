@@ -5,6 +5,7 @@
 //
 //   node test/project/readme.mjs [README]     another text instead, for trying this file itself
 //   --no-runbook                      does not follow those procedures, which take minutes
+import "../no-profile.mjs";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import {
   appendFileSync,

@@ -1,4 +1,5 @@
 /** Runs `kontiki restore`: opens the backup store, connects to the cluster, and handles Ctrl-C. */
+import { commandTarget } from "../../platform/host/process/command-target.js";
 import { containerBroker } from "../connect/container-default-broker.js";
 import { environment, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
 import { aimedAt } from "../../tools/common/suggested-commands.js";
@@ -27,6 +28,8 @@ export function runRestore(given: Given) {
 }
 
 function placesOf(store: Store, given: Given): Places {
+  if (commandTarget().label !== null)
+    return { store: storeWords(store), cluster: [aimedAt(given.bootstrap, "").trim()] };
   const isDefault =
     given.commandConfig === undefined &&
     aimedAt(given.bootstrap, "") === "" &&

@@ -1,4 +1,5 @@
 /** `kontiki dev`. */
+import { suggestWithoutProfile } from "../connect/select-profile.js";
 import { environment, printError } from "../../platform/host/process/args-env-stdio.js";
 import {
   type Command,
@@ -95,6 +96,7 @@ export function devCommand(program: Command): void {
       "kontiki dev --restart-after never",
       "kontiki dev --control 9080 --clock manual",
     )
+    .hook("preAction", suggestWithoutProfile)
     .action(async (options: DevOptions | ControlledOptions) => {
       if (advice() !== "") printError(`note: ${advice()}`);
       if ("control" in options) {

@@ -1,5 +1,7 @@
 /** Handles one Tab completion request from a shell. */
 import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/args-env-stdio.js";
+import { NONE, profileNames } from "../connect/profile-store.js";
+import { selectProfile } from "../connect/select-profile.js";
 import type { Command } from "../shared-command-helpers.js";
 import { type Candidate, type Place, placeOf } from "./cursor-context.js";
 import { candidateLines, type Request } from "./shells.js";
@@ -20,6 +22,20 @@ export async function complete(program: Command, request: Request): Promise<neve
   const lines = [kind === "files" || kind === "folders" ? kind : "words", ...candidateLines(request, matching)];
   await printBytes(Buffer.from(`${lines.join("\n")}\n`));
   return exit(0); // a connection may still be pending
+}
+
+/** @param registry the value of --registry or KONTIKI_REGISTRY */
+async function profileOptions(name: string, given: Place["given"], registry: string) {
+  const { openProfile, REGISTRY_CA, REGISTRY_URL } = await import("../connect/profile-file.js");
+  const { bootstrap, clientFile } = openProfile(name);
+  const other = given.has("profile") ? given.get("registry") : registry;
+  const registryCa = given.get("registryCa") ?? (other ? undefined : clientFile.values.get(REGISTRY_CA));
+  return {
+    clientFile,
+    bootstrap: given.get("bootstrap") ?? bootstrap,
+    registry: other || (clientFile.values.get(REGISTRY_URL) ?? ""),
+    ...(registryCa !== undefined && { registryCa }),
+  };
 }
 
 /** @param isCopy whether the command is `kontiki copy`, whose topics and groups belong to the source cluster */
@@ -44,6 +60,9 @@ async function candidatesAt(
   const isNamed = isCopy ? given.has("from") : given.has("bootstrap") || Boolean(environment()["KONTIKI_BOOTSTRAP"]);
   const { kind } = expected;
   const lookUp = async () => {
+    if (kind === "profiles") return profileNames();
+    const profile = isCopy ? NONE : selectProfile(given.get("profile"), isNamed || config !== undefined);
+    if (profile !== NONE) return namesInCluster(await profileOptions(profile, given, registry), kind);
     const bootstrap = isNamed || clientFile === undefined ? preset : clientFile.bootstrap(preset);
     return await namesInCluster({ ...options, bootstrap }, kind);
   };

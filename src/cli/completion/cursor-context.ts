@@ -12,7 +12,7 @@ export interface Candidate {
 
 export type Expected =
   | { readonly kind: "words"; readonly candidates: readonly Candidate[] }
-  | { readonly kind: "files" | "folders" | "topics" | "groups" | "subjects" };
+  | { readonly kind: "files" | "folders" | "topics" | "groups" | "subjects" | "profiles" };
 
 export interface Place {
   readonly expected: Expected;
@@ -112,6 +112,7 @@ function choicesOf({ argChoices, parseArg }: Option | Argument): Expected | null
 function namesFor(name: string): Expected | null {
   if (/^topics?$/.test(name)) return { kind: "topics" };
   if (/^groups?$/.test(name)) return { kind: "groups" };
+  if (name === "profile") return { kind: "profiles" };
   if (name === "subject") return { kind: "subjects" };
   if (/^files?$/.test(name)) return { kind: "files" };
   return name === "dir" ? { kind: "folders" } : null;

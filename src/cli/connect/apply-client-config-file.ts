@@ -17,12 +17,7 @@ import {
 export function openClientFile(path: string): ClientFile {
   try {
     const file = readClientFile(path, environment());
-    const unused = unusedNames(file.values).map(file.spelling);
-    const protocol = file.values.get("security.protocol") || "PLAINTEXT";
-    if (unused.length > 0)
-      note(
-        `${path}: ignoring ${unused.join(", ")}: unknown, unsupported, or unused with security.protocol=${protocol}`,
-      );
+    noteUnusedSettings(path, file);
     return file;
   } catch (error) {
     const security = () => {
@@ -32,13 +27,21 @@ export function openClientFile(path: string): ClientFile {
   }
 }
 
+export function noteUnusedSettings(path: string, file: ClientFile): void {
+  const unused = unusedNames(file.values).map(file.spelling);
+  const protocol = file.values.get("security.protocol") || "PLAINTEXT";
+  if (unused.length > 0)
+    note(`${path}: ignoring ${unused.join(", ")}: unknown, unsupported, or unused with security.protocol=${protocol}`);
+}
+
 /** The part of a parsed command that this module uses. */
-interface ParsedCommand {
+export interface ParsedCommand {
   readonly options: readonly { readonly long?: string }[];
   name(): string;
+  path(): string;
   getOptionValue(option: string): unknown;
   getOptionValueSource(option: string): string | undefined;
-  setOptionValueWithSource(option: string, value: unknown, source: "config"): unknown;
+  setOptionValueWithSource(option: string, value: unknown, source: "config" | "default"): unknown;
 }
 
 /** @throws UsageError */

@@ -9,7 +9,8 @@
  *
  * Unsupported settings are rejected if ignoring them would make the connection less secure.
  */
-import { loadClientSettings } from "../../node/load-settings.js";
+import { loadClientSettings, resolveClientSettings } from "../../node/load-settings.js";
+import type { Properties } from "../../node/properties.js";
 import { tlsIdentity } from "../../node/security/listener-tls-settings.js";
 import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { readInputFile } from "../../platform/host/disk/read-user-file.js";
@@ -69,6 +70,15 @@ export function readClientFile(given: string, environment: Environment): ClientF
   const { values, spelling } = withJavaNames(loadClientSettings(file, environment, parse));
   if (isNodeFile(values, files.length)) return { values: new Map(), spelling, ...nodeFile(files, environment) };
   if (files.length > 1) throw new UsageError(`${file} is a client's file, which cannot be combined with other files`);
+  return clientFileOf(file, { values, spelling }, lines);
+}
+
+/** Like `readClientFile`, for a client's file that has been read. */
+export function parseClientFile(file: string, { values, lines }: Properties, environment: Environment): ClientFile {
+  return clientFileOf(file, withJavaNames(resolveClientSettings(file, values, environment)), lines);
+}
+
+function clientFileOf(file: string, { values, spelling }: ClientSettings, lines: Properties["lines"]): ClientFile {
   const isPrintable = (name: string) => PRINTABLE_NAME.test(name) || name === "acks" || name === "partitioner";
   const settings = {
     values,

@@ -68,9 +68,7 @@ async function withNamedRegistry<T>(
   const { HttpClient } = await import("../../platform/host/http/client.js");
   const { httpTransport, registryAddress } = await import("../../tools/schemas/http-transport.js");
   const address = registryAddress(registry, environment());
-  if (registryCa !== undefined && !address.origin.startsWith("https:"))
-    throw new UsageError("--registry-ca requires a --registry that begins with https://");
-  const http = new HttpClient(STALL_MS, registryCa === undefined ? null : authorityIn(registryCa));
+  const http = new HttpClient(STALL_MS, registryCa === undefined ? null : authorityIn(registryCa, address.origin));
   try {
     return await run(new RegistryClient(httpTransport(http, address)));
   } finally {
@@ -78,7 +76,9 @@ async function withNamedRegistry<T>(
   }
 }
 
-function authorityIn(path: string): string {
+export function authorityIn(path: string, origin: string): string {
+  if (!origin.startsWith("https:"))
+    throw new UsageError("--registry-ca requires a --registry that begins with https://");
   const { text } = decodeText(readFileOf("--registry-ca", homePath(path), CA_MAX_BYTES));
   if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
   throw new UsageError(`--registry-ca: ${path} contains no PEM certificate`);

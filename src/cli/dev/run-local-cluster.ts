@@ -1,5 +1,6 @@
 /** `kontiki dev`: runs a local cluster with one process per node, and prints a line for each event. */
 
+import { defaultProfile, NONE } from "../connect/profile-store.js";
 import type { Coordinator } from "../../node/coordination-mode-setting-checks.js";
 import { nodeSettings } from "../../node/dev-settings.js";
 import { coordinatorBelow, OWN_ZOOKEEPER } from "../../node/data-directory-checks.js";
@@ -267,8 +268,10 @@ export function readyText(
   const replicas = nodes >= 3 ? "topics have 3 replicas, 2 of which must be in sync" : "topics have 1 replica";
   const coordinated =
     zookeeper === null ? "" : `\nzookeeper: ${zookeeper}${server === null ? "" : `, process ${server.pid}`}`;
+  const hasProfile = defaultProfile() !== NONE;
+  const reason = `for kontiki's own commands${hasProfile ? ", which otherwise use your current profile" : ""}`;
   const address =
-    ports[0] === DEFAULT_PORT ? "" : `\n  ${exportLine("KONTIKI_BOOTSTRAP", servers)}   # for kontiki's own commands`;
+    ports[0] === DEFAULT_PORT && !hasProfile ? "" : `\n  ${exportLine("KONTIKI_BOOTSTRAP", servers)}   # ${reason}`;
   return `
 kontiki is ready: ${nodes === 1 ? "one node" : `${nodes} nodes`} in ${Math.round(uptimeMs())} ms, ${replicas}
 data: ${options.ephemeral ? `${data} (removed on exit)` : options.data}

@@ -7,7 +7,7 @@ import { ACTIONS, CONNECTION, OPTIONS } from "./option-translation-table.js";
 import type { Instead, Rule } from "./translation-rule-types.js";
 
 /** Options that Kafka's scripts accept before their subcommand. */
-const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config)(=|$)/;
+const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config|--profile)(=|$)/;
 
 /** Reports an error for a known option that has no exact equivalent. @param words the arguments after `kontiki` */
 export function inOurWords(program: Command, words: readonly string[]): readonly string[] {

@@ -1,4 +1,5 @@
 /** Asks for confirmation before something is destroyed. */
+import { commandTarget } from "../../platform/host/process/command-target.js";
 import { printError } from "../../platform/host/process/args-env-stdio.js";
 import { standardInput } from "../../platform/host/terminal/stdin-type-detection.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -18,7 +19,8 @@ export async function typedYes(text: string): Promise<boolean> {
   printLine(`${text}\n`); // printed separately, because an error's "kontiki: " prefix would misalign a table header
   if (input.kind !== "typed")
     throw new UserError("cannot ask for confirmation, because the input is not a terminal: add --yes to continue");
-  printError('Type "yes" to continue: ');
+  const { label } = commandTarget();
+  printError(`${label === null ? "" : `Using ${label}. `}Type "yes" to continue: `);
   for await (const bytes of input.bytes) return Buffer.from(bytes).toString("utf8").trim() === "yes";
   return false;
 }

@@ -1,4 +1,5 @@
 /** Formats the commands that messages suggest, so that they work when copied and pasted. */
+import { commandTarget } from "../../platform/host/process/command-target.js";
 import { isLoopback } from "../../node/parse-addresses.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { addresses } from "./parse-option-values.js";
@@ -18,6 +19,7 @@ export function commandOn(command: string, name: string, ...options: readonly st
 
 /** Whether the default of --bootstrap reaches the same cluster. */
 export const isLocalDefault = (bootstrap: string): boolean =>
+  commandTarget().optionsFor(bootstrap) === null &&
   addresses(bootstrap).every(({ host, port }) => isLoopback(host) && DEFAULT_PORTS.includes(port));
 
 /** Adds --bootstrap to a command, unless it is already present or the default reaches this cluster. */
@@ -25,11 +27,13 @@ export function aimedAt(bootstrap: string, command: string): string {
   return isLocalDefault(bootstrap) ? command : withBootstrap(bootstrap, command);
 }
 
-/** Adds --bootstrap to a command, unless the command has --bootstrap or --help. */
+/** Adds --bootstrap or --profile to a command, unless the command has one of them or --help. */
 export function withBootstrap(bootstrap: string, command: string): string {
   const head = BEFORE_NAMES.exec(command)?.[0] ?? command;
-  if (/ --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
-  return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
+  if (/ --(bootstrap|profile|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
+  // `kontiki revive` acts on this machine, and has no --profile.
+  const options = head.startsWith("kontiki revive") ? null : commandTarget().optionsFor(bootstrap);
+  return `${head} ${options ?? `--bootstrap ${quoted(bootstrap)}`}${command.slice(head.length)}`;
 }
 
 /** Returns a client on this connection whose error messages include --bootstrap in suggested commands. */

@@ -68,7 +68,7 @@ function hangingText(hanging: readonly OpenTransaction[], nowMs: number): string
   return [
     `${counted(hanging.length, "hanging transaction")}: open in a partition, and unknown to every coordinator. A hanging transaction blocks read_committed consumers. A transaction also appears here if you may not describe its transactional id.`,
     table(["TOPIC", "PARTITION", "START OFFSET", "PRODUCER", "LAST WRITE"], rows),
-    `To abort a transaction: kontiki transactions abort --topic ${first?.topic ?? ""} --partition ${first?.partition ?? 0} --start-offset ${first?.startOffset ?? 0}`,
+    `To abort a transaction: "kontiki transactions abort --topic ${first?.topic ?? ""} --partition ${first?.partition ?? 0} --start-offset ${first?.startOffset ?? 0}"`,
   ].join("\n");
 }
 

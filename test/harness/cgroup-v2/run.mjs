@@ -76,7 +76,15 @@ function makeDisk() {
   run(process.execPath, [join(checkout, "deploy/image.mjs"), join(root, "app")]);
   run(process.execPath, [join(REPOSITORY, "deploy/image.mjs"), join(root, "load")]);
   copy(node, "load/node");
-  for (const path of ["bench", "harness/cgroup-v2", "launch.mjs", "node-files.mjs", "node-logs.mjs", "wait.mjs"])
+  for (const path of [
+    "bench",
+    "harness/cgroup-v2",
+    "launch.mjs",
+    "no-profile.mjs",
+    "node-files.mjs",
+    "node-logs.mjs",
+    "wait.mjs",
+  ])
     copy(join(REPOSITORY, "test", path), join("load/test", path));
 
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out ca.pem";

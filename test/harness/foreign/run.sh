@@ -30,6 +30,7 @@ if [ ${#clients[@]} -eq 0 ]; then
   clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs takeover)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
+export KONTIKI_PROFILE=none # see test/no-profile.mjs
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
 export KONTIKI_FOREIGN_CACHE="${XDG_CACHE_HOME:-$HOME/.cache}/kontiki-foreign"
 mkdir -p "$KONTIKI_FOREIGN_CACHE"

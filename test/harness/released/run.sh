@@ -11,6 +11,7 @@
 set -u
 cd "$(dirname "$0")/../../.."
 here=test/harness/released
+export KONTIKI_PROFILE=none # see test/no-profile.mjs
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
 only=
 case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac

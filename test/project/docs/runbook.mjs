@@ -3,6 +3,7 @@
 // It also follows "Add a broker" of lifecycle.md, with and without TLS.
 //
 //   node test/project/docs/runbook.mjs [security|lifecycle]        with the build in dist/
+import "../../no-profile.mjs";
 import { deepStrictEqual, match, ok, rejects } from "node:assert";
 import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

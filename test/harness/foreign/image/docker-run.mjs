@@ -1,4 +1,5 @@
 /** `docker run -p 9092:9092 kontiki`, and what clients in three places are told. */
+import "../../../no-profile.mjs";
 import assert from "node:assert/strict";
 import { appendFileSync, readFileSync } from "node:fs";
 import { execFileSync } from "node:child_process";

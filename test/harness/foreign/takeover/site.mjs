@@ -1,4 +1,5 @@
 /** One cluster's folders, settings and ports, on which Apache Kafka and Kontiki run in turn. It ends only what it started. */
+import "../../../no-profile.mjs";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, mkdirSync, readdirSync, readFileSync } from "node:fs";

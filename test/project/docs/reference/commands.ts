@@ -10,7 +10,7 @@ const EXIT_CODES = `A command exits with 0 on success, 1 if the cluster rejects 
 is invalid. \`status\`, \`check\` and other commands that check health exit with 2 if something is unhealthy: see their descriptions.`;
 
 /** Options that many commands have. They are described once. */
-const SHARED = /^--(bootstrap|command-config|json|s3-.*)$/;
+const SHARED = /^--(bootstrap|command-config|profile|json|s3-.*)$/;
 const SHARED_HEADING = "Shared options";
 const SYNOPSIS_WIDTH = 80;
 const OPTION_COLUMNS = ["Option", "Meaning", "Default"];

@@ -1,0 +1,92 @@
+/** Profiles and commands for several topics, typed in a shell. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import fc from "fast-check";
+import { expect, onTestFinished, test } from "vitest";
+import { readClientProperties } from "../../src/cli/connect/librdkafka-config-translation.js";
+import { profileText } from "../../src/cli/connect/profile-file.js";
+import { MAIN } from "../launch.mjs";
+import { Authority } from "../protocol/security/certificates.js";
+import { cluster } from "../testing/kit/stage.js";
+
+function shell(variables: Record<string, string> = {}) {
+  const home = mkdtempSync(join(tmpdir(), "kontiki-profiles, "));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const env = { PATH: process.env["PATH"], XDG_CONFIG_HOME: home, ...variables };
+  const run = (line: string) =>
+    new Promise<{ code: number; out: string; err: string }>((resolve) => {
+      const script = `kontiki() { "$0" "${MAIN}" "$@" < /dev/null; }; ${line}`;
+      execFile("sh", ["-c", script, process.execPath], { env, cwd: home }, (error, out, err) =>
+        resolve({ code: Number(error?.code ?? 0), out, err }),
+      );
+    });
+  return { run, home, file: join(home, "kontiki/profiles/prod.properties") };
+}
+
+test("a profile is used whole or not at all, and changes name it", async () => {
+  const prod = await cluster({ nodes: 1, users: { alice: "se\\cret" } });
+  const other = await cluster({ nodes: 1, topics: { other: {} } });
+  const { run, home, file } = shell();
+  const login = "security.protocol=SASL_PLAINTEXT\r\nsasl.mechanisms=SCRAM-SHA-512\r\nsasl.username=alice\r\n";
+  writeFileSync(join(home, "client"), `\ufeff${login}sasl.password=se\\cret\r\n`);
+  const add = `kontiki profile add prod --bootstrap ${prod.bootstrapServers} --command-config client`;
+  const added = await run(`${add} && rm client && kontiki profile use prod && kontiki profile list --json`);
+  expect(added).toMatchObject({ code: 0, err: "" });
+  expect(added.out).not.toContain("cret");
+  expect([file, join(file, "..")].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
+  const err = `note: using profile prod (${prod.bootstrapServers})\n`;
+  expect(await run("kontiki topics create a")).toMatchObject({ code: 0, err });
+
+  // The other cluster has no SASL listener, so it would reject the profile's credentials.
+  const exported = `export KONTIKI_BOOTSTRAP=${other.bootstrapServers};`;
+  expect((await run(`${exported} kontiki topics list`)).out).toContain("other");
+  const explicit = await run(`${exported} kontiki --profile prod topics describe other`);
+  expect(explicit.err).toContain("ignoring KONTIKI_BOOTSTRAP");
+  expect(explicit.err).toContain('"kontiki topics list --profile prod"');
+  for (const line of ["topics --delete --topic a", `copy --from ${other.bootstrapServers} --all-topics`])
+    expect((await run(`kontiki ${line}`)).err).toContain("does not default to the current profile");
+
+  writeFileSync(file, "");
+  expect((await run("kontiki topics list")).err).toContain("profile prod has no brokers");
+  rmSync(file);
+  expect((await run("kontiki topics list")).err).toContain("profile prod does not exist");
+  writeFileSync(join(home, "kontiki/current-profile"), "");
+  expect((await run("kontiki topics list")).err).toContain("contains no profile name");
+  expect(await run(`kontiki topics list --bootstrap ${other.bootstrapServers}`)).toMatchObject({ code: 0, err: "" });
+});
+
+test("add makes paths absolute, and rejects unsafe and existing names", async () => {
+  const { run, home, file } = shell();
+  writeFileSync(join(home, "ca.pem"), Authority.create().certificate);
+  writeFileSync(join(home, "client"), "bootstrap.servers=127.0.0.1:1\nsecurity.protocol=SSL\nssl.ca.location=ca.pem");
+  const add = (name: string) => run(`kontiki profile add ${name} --command-config client`);
+  expect((await add("prod")).code).toBe(0);
+  expect(readFileSync(file, "utf8")).toContain(join(home, "ca.pem"));
+  expect((await add("prod")).err).toContain("--force");
+  expect((await add("../prod")).err).toContain("invalid profile name");
+});
+
+test("a saved password is read back unchanged", () => {
+  const property = fc.property(fc.string({ unit: fc.constantFrom(..."\\\n\r=:# unä") }), (text) => {
+    const saved = profileText(new Map([["sasl.password", `x${text}`]]));
+    expect(readClientProperties(saved).values.get("sasl.password")).toBe(`x${text}`);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+test("several topics have a result each, and delete checks all of them first", async () => {
+  const { run } = shell({ KONTIKI_BOOTSTRAP: (await cluster({ nodes: 1 })).bootstrapServers });
+  const json = async (line: string) => {
+    const { code, out } = await run(`kontiki topics ${line} --json`);
+    return [code, JSON.parse(out) as unknown];
+  };
+  const exists = { name: "orders", error: expect.stringContaining("already exists") as unknown };
+  expect(await json("create a1 orders a2")).toMatchObject([1, [{ name: "a1" }, exists, { name: "a2" }]]);
+  expect(await run("kontiki topics delete a1 missing")).toMatchObject({ code: 1, out: "" });
+  expect(await json("delete a1 a2 --dry-run")).toMatchObject([0, [{ deleted: false }, { deleted: false }]]);
+  expect(await json("list 'a*'")).toMatchObject([0, [{ name: "a1" }, { name: "a2" }]]);
+  expect(await json("delete a1 a1 missing --if-exists")).toMatchObject([0, [{ deleted: true }, { deleted: false }]]);
+  expect(await json("describe a2")).toMatchObject([0, { name: "a2" }]);
+});
