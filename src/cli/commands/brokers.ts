@@ -88,20 +88,24 @@ export function brokersCommands(program: Command): void {
     .addOption(throttleOption())
     .option("--cancel", "Cancel ongoing reassignments, and allow new replicas on the brokers again")
     .option("--no-wait", "Do not wait until the brokers are empty")
+    .option("--dry-run", "Only show each broker's usage before and after")
     .overrides("--cancel", "--throttle", "--no-wait")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
-    .onCluster("write", async (client, ids: readonly number[], options: ClusterOptions & DrainOptions) => {
-      const { drainBrokers } = await import("../../tools/reassign/drain.js");
-      return withProgress((line) =>
-        drainBrokers(withBootstrapAdvice(client, options.bootstrap), ids, { ...line, ...options }),
-      );
-    });
+    .clusterOptions()
+    .action((ids: readonly number[], options: ClusterOptions & DrainOptions) =>
+      runOnCluster(options, options.dryRun ? "read" : "write", async (client) => {
+        const { drainBrokers } = await import("../../tools/reassign/drain.js");
+        return withProgress((line) =>
+          drainBrokers(withBootstrapAdvice(client, options.bootstrap), ids, { ...line, ...options }),
+        );
+      }),
+    );
 
   brokers
     .command("balance")
-    .summary("Spread replicas evenly over all brokers")
+    .summary("Even out disk usage and leader traffic")
     .description(
-      'Spread replicas evenly over all brokers, for example after adding brokers. Rack awareness takes priority: replicas of a partition that share a rack move to other racks, and no move reduces rack diversity. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
+      "Even out disk usage and then leader traffic, for example after adding brokers. Rack awareness takes priority: replicas of a partition that share a rack move to other racks, and no move reduces rack diversity. Small differences move nothing, so the command can run on a schedule.",
     )
     .addOption(throttleOption())
     .option("--dry-run", "Only show which replicas would move")

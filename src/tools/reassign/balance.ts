@@ -1,19 +1,24 @@
-/** `kontiki brokers balance`: rebalances replicas across racks and brokers online, moving as few as possible. */
-import { reassign, type ReassignOptions } from "./reassign.js";
+/** `kontiki brokers balance`: evens out racks, disk usage and leader traffic online, copying as little as it can. */
+import { reassign, type ReassignOptions, toMove } from "./reassign.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { type ClusterState, clusterState, possibleMoves } from "./cluster-state.js";
+import { type ClusterState, clusterState } from "./cluster-state.js";
 import { counted } from "../../platform/base/plurals.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { clearThrottles } from "./throttle.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { MAX_DISK_USAGE, type Move, planBalance } from "./placement.js";
+import { MAX_DISK_USAGE, type Move, planBalanceStages } from "./placement.js";
 import { table } from "../../platform/base/terminal-table.js";
-import { leaderSkew, leaderSkewNote } from "../cluster/leader-skew.js";
+import { ELECT_LEADERS, leaderSkew, leaderSkewNote } from "../cluster/leader-skew.js";
 import type { CommandResult } from "../common/command-result.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { rackCount, Racks } from "../../platform/base/rack-spread.js";
+import { Racks } from "../../platform/base/rack-spread.js";
 import { sharedRacksText } from "../cluster/rack-spread.js";
+import { awaitDiskSpace, GROWTH } from "./disk-space-check.js";
+import { electLeaders } from "./elect-leaders.js";
+import { sumOf } from "./even-out.js";
+import { withTraffic } from "./partition-traffic.js";
+import { usageReport } from "./usage-report.js";
 
 export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {
   /** Shows what would move, and moves nothing. */
@@ -22,52 +27,90 @@ export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {
 
 export async function balanceBrokers(client: KafkaClient, options: BalanceOptions = {}): Promise<CommandResult> {
   return withClusterClient(client, async (cluster) => {
-    const seen = await clusterState(cluster);
-    const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
-    const moves = possibleMoves(planBalance(seen.partitions, candidates, seen.brokers), seen);
+    const seen = await withTraffic(cluster, await clusterState(cluster));
+    const candidates = seen.brokers.filter(({ isDegraded, isCordoned }) => !isDegraded && !isCordoned);
+    // The command that started these may have planned further moves, which need the same disk space.
+    const moving = seen.partitions.filter(({ adding, removing }) => adding.length + removing.length > 0);
+    const stages = moving.length > 0 ? [] : [...planBalanceStages(seen.partitions, candidates, seen.brokers)];
+    const moves = stages.flat();
+    const { usage, text: usageTable } = usageReport(seen, moves);
     const unrepaired = stillSharing(seen, moves);
     const coming = moves.map(({ before, replicas }) => replicas.filter((id) => !before.includes(id)).length);
     const replicas = coming.reduce((sum, count) => sum + count, 0);
-    const bytes = moves.reduce((sum, one, i) => sum + one.bytes * (coming[i] ?? 0), 0);
+    const bytes = sumOf(moves, toMove);
     const data = {
       replicas,
       bytes,
       moves: moves.map(({ topic, partition, before, replicas: after }) => ({ topic, partition, before, after })),
       unrepaired,
+      usage,
+      reassigning: moving.length,
     };
-    const out = seen.brokers.filter(({ isCordoned }) => isCordoned).map(({ id }) => id);
-    const state = `${named("broker", out)} ${out.length === 1 ? "is cordoned and gets" : "are cordoned and get"} no replicas`;
-    const cordoned =
-      out.length === 0
-        ? ""
-        : `\nnote: ${state}: to uncordon, run "${cluster.aim(`kontiki brokers drain ${out.join(",")} --cancel`)}"`;
-    const kept = `${unrepairedNote(unrepaired)}${cordoned}`;
+    if (moving.length > 0) {
+      const which = someNames(moving.map(partitionKey), 3);
+      const text = `nothing moved, because a reassignment of ${which} is in progress: run this again when it has ended`;
+      return { text, data, exitCode: 1 };
+    }
+    const notes = `${unrepairedNote(unrepaired)}${excludedNotes(cluster, seen)}`;
     const what = `${counted(replicas, "replica")} (${sizeText(bytes)})`;
+    const balanced = "balanced, as far as racks, partition sizes and disk space allow";
     if (moves.length === 0) {
       if (!options.dryRun) await clearThrottles(cluster);
       const outcome =
-        unrepaired.length === 0 ? "nothing to move: the replicas are balanced" : "no replica can be moved";
-      return { text: `${outcome}${kept}${await skewNote(cluster)}`, data };
+        unrepaired.length === 0 ? `nothing to move: the replicas are ${balanced}` : "no replica can be moved";
+      return { text: `${usageTable}\n${outcome}${notes}${await skewNote(cluster)}`, data };
     }
     if (options.dryRun) {
-      const rows = moves.map((one) => [one.topic, one.partition, one.before.join(","), one.replicas.join(",")]);
+      const rows = moves.map((one) => [
+        one.topic,
+        one.partition,
+        one.before.join(","),
+        one.replicas.join(","),
+        sizeText(toMove(one)),
+      ]);
       const reordered = coming.filter((count) => count === 0).length;
       const leaders =
         reordered === 0 ? "" : `, and ${counted(reordered, "partition")} would only get another preferred leader`;
-      return {
-        text: `${table(["TOPIC", "PARTITION", "NOW", "THEN"], rows)}\n${what} would move${leaders}${kept}`,
-        data,
-      };
+      const list = table(["TOPIC", "PARTITION", "NOW", "THEN", "TO COPY"], rows);
+      return { text: `${list}\n\n${usageTable}\n${what} would move${leaders}${notes}`, data };
     }
     options.note?.(`moving ${what}`);
-    await reassign(cluster, moves, options);
-    const ids = candidates.map(({ id }) => id).join(", ");
-    const limit = rackCount(seen.brokers) > 1 ? ", as far as their racks allow" : "";
-    return {
-      text: `${what} moved: brokers ${ids} are balanced${limit}${kept}${await skewNote(cluster)}`,
-      data,
-    };
+    for (const stage of stages) await reassign(cluster, stage, options);
+    const changed = moves.filter((one) => one.replicas[0] !== one.before[0]);
+    const leaders = new Map(changed.map((one) => [partitionKey(one), one.replicas[0]]));
+    const election = await cluster.anyBroker((broker) => electLeaders(broker, { leaders }));
+    await awaitDeletions(cluster, usage, options);
+    const outcome =
+      election.exitCode === 0
+        ? `brokers ${candidates.map(({ id }) => id).join(", ")} are ${balanced}`
+        : `some leaders were not elected; run "${cluster.aim(ELECT_LEADERS)}"`;
+    const text = `${usageTable}\n${what} moved: ${outcome}${notes}${await skewNote(cluster)}`;
+    return { ...election, text, data };
   });
+}
+
+/** Until a full disk has deleted its moved replicas, another run would count them as other files and move more. */
+async function awaitDeletions(
+  cluster: ClusterClient,
+  usage: ReturnType<typeof usageReport>["usage"],
+  { note }: BalanceOptions,
+): Promise<void> {
+  for (const { broker, totalBytes, after } of usage) {
+    if (totalBytes === null) continue;
+    const most = Math.max(totalBytes * MAX_DISK_USAGE, (after.usedBytes ?? 0) + totalBytes * GROWTH);
+    await awaitDiskSpace(cluster, [broker], (disks) => sumOf(disks, (one) => one.usedBytes) <= most, note);
+  }
+}
+
+function excludedNotes(cluster: ClusterClient, { brokers, partitions }: ClusterState): string {
+  const out = brokers.filter(({ isCordoned }) => isCordoned).map(({ id }) => id);
+  const degraded = brokers.filter(({ isDegraded }) => isDegraded).map(({ id }) => id);
+  const state = `${named("broker", out)} ${out.length === 1 ? "is cordoned and gets" : "are cordoned and get"} no replicas`;
+  const uncordon = `\nnote: ${state}: to uncordon, run "${cluster.aim(`kontiki brokers drain ${out.join(",")} --cancel`)}"`;
+  const skipped = `\nnote: skipped ${named("broker", degraded)} (down, or a log directory is offline): see "${cluster.aim("kontiki status")}"`;
+  const isLagging = partitions.some(({ traffic }) => traffic === null);
+  const leaders = isLagging ? "\nnote: leaders are balanced only while all replicas are online and in sync" : "";
+  return `${out.length === 0 ? "" : uncordon}${degraded.length === 0 ? "" : skipped}${leaders}`;
 }
 
 /** The partitions that `kontiki status` will still report after these moves. */

@@ -8,16 +8,19 @@ import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, rejectionOf } from "../../client/cluster/error-responses.js";
 import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { isRetriable, remedyFor } from "../../client/connection/retriable.js";
-import type { CandidateBroker, PlacedPartition } from "./placement.js";
+import type { CandidateBroker, Disk, PlacedPartition } from "./cluster-model.js";
 
 export interface BrokerState extends CandidateBroker {
   readonly isUp: boolean;
   /** A cordoned broker receives no new partitions. */
   readonly isCordoned: boolean;
+  /** Whether it is down, does not respond, or has an offline log directory. */
+  readonly isDegraded?: boolean;
 }
 
 export interface PartitionState extends PlacedPartition {
   readonly leader: number;
+  readonly isUnderReplicated?: boolean;
   /** Brokers that a reassignment adds and removes; both empty if none is under way. */
   readonly adding: readonly number[];
   readonly removing: readonly number[];
@@ -65,15 +68,18 @@ export async function clusterState(cluster: ClusterClient): Promise<ClusterState
   const bytes = new Map<string, number>();
   const brokers = await Promise.all(
     listed.map(async ({ brokerId: id, rack, isFenced }): Promise<BrokerState> => {
-      const directories = isFenced ? [] : await logDirectories(cluster, id);
+      const described = isFenced ? null : await cluster.tryBroker(id, describeLogDirs);
+      const directories = described?.dirs.filter(({ error }) => error === "NONE") ?? [];
       for (const [key, size] of partitionSizes(directories)) bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
-      const isKnown = directories.length > 0 && directories.every((dir) => dir.totalBytes >= 0);
+      const isKnown = directories.length > 0 && directories.every((dir) => dir.totalBytes > 0);
       const totalBytes = directories.reduce((sum, dir) => sum + dir.totalBytes, 0);
       const freeBytes = directories.reduce((sum, dir) => sum + dir.freeBytes, 0);
       return {
         id,
         rack,
         disk: isKnown ? { totalBytes, usedBytes: totalBytes - freeBytes } : null,
+        logDirs: directories.filter((dir) => !dir.isCordoned).map(diskOf),
+        isDegraded: directories.length !== described?.dirs.length,
         isUp: !isFenced,
         isCordoned: directories.length > 0 && directories.every((dir) => dir.isCordoned),
       };
@@ -81,13 +87,19 @@ export async function clusterState(cluster: ClusterClient): Promise<ClusterState
   );
   const partitions = topics
     .flatMap((topic) => topic.partitions)
-    .map(({ topic, partition, leader, replicas }): PartitionState => {
+    .map(({ topic, partition, leader, replicas, isr }): PartitionState => {
       const key = partitionKey({ topic, partition });
       const { adding = [], removing = [] } = reassignments.get(key) ?? {};
       const staying = replicas.filter((id) => !removing.includes(id));
-      return { topic, partition, leader, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
+      const health = { leader, isUnderReplicated: isr.length < replicas.length };
+      return { topic, partition, ...health, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
     });
   return { brokers: brokers.sort((a, b) => a.id - b.id), partitions: partitions.sort(byPartition) };
+}
+
+export function diskOf(dir: LogDir): Disk {
+  const { path, totalBytes, freeBytes, reserveBytes } = dir;
+  return { path, totalBytes, usedBytes: totalBytes - freeBytes, reserveBytes, sizes: partitionSizes([dir]) };
 }
 
 /** Reassignments that are under way. */

@@ -16,13 +16,17 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { brokerConfigs } from "../cluster/fetch-broker-configs.js";
 import type { CommandResult } from "../common/command-result.js";
 import { type ClusterState, clusterState } from "./cluster-state.js";
+import { withTraffic } from "./partition-traffic.js";
 import { type Move, planDrain } from "./placement.js";
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
 import { alterSettings, clearThrottles } from "./throttle.js";
+import { usageReport } from "./usage-report.js";
 
 export interface DrainOptions extends ReassignOptions {
   /** Cancels the moves in progress, and lets these brokers get new replicas again. */
   readonly cancel?: boolean;
+  /** Shows the plan, and changes nothing. */
+  readonly dryRun?: boolean;
 }
 
 const CORDONED = "cordoned.log.dirs";
@@ -40,12 +44,22 @@ export async function drainBrokers(
   const { throttle = null, note = () => undefined, cancel = false, wait = true } = options;
   return withClusterClient(client, async (cluster) => {
     const leaving = new Set(ids);
+    if (cancel && options.dryRun) throw new UserError("--cancel has no dry run: omit one of the two options");
     if (cancel) return cancelDrain(cluster, leaving);
     let moved = 0;
+    let report: ReturnType<typeof usageReport> | undefined;
     for (let round = 0; ; round++) {
-      const seen = await clusterState(cluster);
+      const state = await clusterState(cluster);
+      const seen = round === 0 ? await withTraffic(cluster, state) : state;
       if (round === 0) rejectUnknown(seen, ids);
       const moves = drainMoves(seen, leaving);
+      report ??= usageReport(seen, moves);
+      const { usage } = report;
+      if (options.dryRun)
+        return {
+          text: `${report.text}\n${counted(moves.length, "partition")} would move off ${named("broker", ids)}`,
+          data: { brokers: ids, moved, left: moves.length, usage },
+        };
       const open = seen.brokers.filter(({ id, isCordoned }) => leaving.has(id) && !isCordoned);
       const cordons = open.map(({ id }): ConfigChange => ({
         type: "broker",
@@ -57,8 +71,8 @@ export async function drainBrokers(
         await clearThrottles(cluster);
         const text = `${named("broker", ids)} ${ids.length === 1 ? "is drained and gets" : "are drained and get"} no new replicas`;
         return {
-          text: moved === 0 ? text : `${text}: ${counted(moved, "partition")} moved`,
-          data: { brokers: ids, moved, left: 0 },
+          text: moved === 0 ? text : `${report.text}\n${text}: ${counted(moved, "partition")} moved`,
+          data: { brokers: ids, moved, left: 0, ...(moved === 0 ? {} : { usage }) },
         };
       }
       if (round === ROUNDS)
@@ -70,7 +84,7 @@ export async function drainBrokers(
       if (!wait)
         return {
           text: `${counted(moves.length, "partition")} ${moves.length === 1 ? "is" : "are"} moving off ${named("broker", ids)}: run the command without --no-wait to wait for ${moves.length === 1 ? "it" : "them"}${throttle === null ? "" : " and remove the throttle"}, or with --cancel to cancel the remaining moves`,
-          data: { brokers: ids, moved: 0, left: moves.length },
+          data: { brokers: ids, moved: 0, left: moves.length, usage },
         };
       moved += moves.length;
     }
@@ -94,7 +108,9 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
     throw new UserError(
       `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or see "kontiki topics give-up --help"`,
     );
-  const candidates = brokers.filter(({ id, isUp, isCordoned }) => isUp && !isCordoned && !leaving.has(id));
+  // A broker that does not respond may have a full disk.
+  const responding = brokers.filter(({ isUp, isDegraded, disk }) => isUp && !(isDegraded && disk === null));
+  const candidates = responding.filter(({ id, isCordoned }) => !isCordoned && !leaving.has(id));
   const planned = planDrain(partitions, candidates, leaving, brokers);
   const replanned = new Set(planned.map(partitionKey));
   const seen = new Map(touched.map((one) => [partitionKey(one), one]));

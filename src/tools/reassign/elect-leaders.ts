@@ -22,6 +22,8 @@ const POLL_MS = 200;
 export interface ElectOptions {
   /** Default: all topics that the user may describe. */
   readonly topic?: readonly string[];
+  /** Restricts the election to these partitions, by `partitionKey`, and names the leader that each should get. */
+  readonly leaders?: ReadonlyMap<string, number | undefined>;
   readonly dryRun?: boolean;
 }
 
@@ -32,16 +34,19 @@ interface Move extends TopicPartition {
 }
 
 export function electLeaders(client: KafkaClient, options: ElectOptions = {}): Promise<CommandResult> {
-  const { topic: topics = null, dryRun = false } = options;
+  const { topic: topics = null, dryRun = false, leaders } = options;
   return withClusterClient(client, async (cluster) => {
     const partitions = await partitionsOf(cluster, topics);
     const moves: Move[] = [];
     const failures = new Map<string, string>();
     for (const { topic, partition, leader: from, replicas, isr } of partitions) {
-      const move = { topic, partition, from, to: replicas[0] ?? from };
+      const to = leaders === undefined ? replicas[0] : leaders.get(partitionKey({ topic, partition }));
+      const move = { topic, partition, from, to: to ?? from };
       if (move.to === from) continue;
       moves.push(move);
-      if (!isr.includes(move.to)) failures.set(partitionKey(move), `broker ${move.to} is not in sync`);
+      // Just after a reassignment, this metadata may be older than the ISR that the controller checks.
+      if (leaders === undefined && !isr.includes(move.to))
+        failures.set(partitionKey(move), `broker ${move.to} is not in sync`);
     }
     const viable = () => moves.filter((move) => !failures.has(partitionKey(move)));
     if (!dryRun) {

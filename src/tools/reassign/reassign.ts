@@ -13,6 +13,7 @@ import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
+import { prepareBatch } from "./disk-space-check.js";
 import type { Move } from "./placement.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
 
@@ -41,10 +42,9 @@ export async function reassign(
 ): Promise<void> {
   await clearThrottles(cluster, moves);
   const progress = new Progress(cluster, moves, { note, warn, everyMs });
-  const portions = wait
-    ? Array.from({ length: Math.ceil(moves.length / PORTION) }, (_, i) => moves.slice(i * PORTION, (i + 1) * PORTION))
-    : [moves];
-  for (const portion of portions) {
+  for (let started = 0; started < moves.length;) {
+    const portion = await prepareBatch(cluster, wait ? moves.slice(started, started + PORTION) : moves, wait, note);
+    started += portion.length;
     let earlier: EarlierRates | null = null;
     try {
       if (throttle !== null) earlier = await setThrottle(cluster, portion, throttle);

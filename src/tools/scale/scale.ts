@@ -106,7 +106,8 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
   const brokers = await cluster.anyBroker(brokersNow);
   const leaving = leavingBrokers(brokers, options);
   await uncordonListed(cluster, brokers, options);
-  if (leaving.length > 0) await cluster.anyBroker((client) => drainBrokers(client, leaving, { throttle, note }));
+  if (leaving.length > 0)
+    note((await cluster.anyBroker((client) => drainBrokers(client, leaving, { throttle, note }))).text);
   // This follows the drain, which may move a replica into a log directory that is being removed.
   if (!options.force && options.folders !== undefined) await checkRemovedLogDirs(cluster, options.folders);
   const voters = await cluster.anyBroker(votersNow);

@@ -39,7 +39,9 @@ test("three brokers become six and three again, and nothing acknowledged is lost
         everyMs: 500,
         note: (text) => notes.push(text),
       });
-      expect(drained.text).toMatch(/^brokers 4, 5, 6 are drained and get no new replicas: \d+ partitions moved$/);
+      expect(drained.text).toMatch(
+        /^BROKER.*\nbrokers 4, 5, 6 are drained and get no new replicas: \d+ partitions moved$/s,
+      );
       expect(await shape(client)).toEqual({ held: [12, 12, 12, 0, 0, 0], cordoned: [4, 5, 6], factors: new Set([3]) });
       expect((await drainBrokers(client, [4, 5, 6])).data).toEqual({ brokers: [4, 5, 6], moved: 0, left: 0 });
     },
