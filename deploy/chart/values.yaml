@@ -86,15 +86,20 @@ listeners:
   # For clients outside of the cluster: a separate address for each broker, based on its id.
   external:
     enabled: false
-    type: LoadBalancer # or NodePort
+    type: LoadBalancer # NodePort, or TLSRoute for one shared address: see docs/operate/kubernetes-gateway.md
     port: 9094
     protocol: ""
     # The advertised address. Placeholders: {id}, {ordinal}, {pod}, {hostIP}, {zone}; a number can be added: {id+30000}.
-    hostTemplate: "" # LoadBalancer: for example b{id}.kafka.example.com; NodePort: {hostIP} if empty
-    portTemplate: "" # LoadBalancer: `port` if empty; NodePort: the broker's node port
+    hostTemplate: "" # LoadBalancer and TLSRoute: for example b{id}.kafka.example.com; NodePort: {hostIP} if empty
+    portTemplate: "" # LoadBalancer and TLSRoute: `port` if empty; NodePort: the broker's node port
     firstNodePort: 31000 # NodePort: broker 2 gets 31002, broker 100 gets 31100
     trafficPolicy: Cluster # Local preserves client addresses
     annotationsTemplate: {} # for each broker's Service; {id} is replaced by the broker's id
+    # For TLSRoute, where hostTemplate accepts only {id} and {pod}, and portTemplate is the Gateway's port.
+    gateway:
+      parentRefs: [] # Gateways with a TLS passthrough listener: [{name: kafka, namespace: edge, sectionName: kafka}]
+      bootstrapHost: "" # for example bootstrap.kafka.example.com
+      routeVersion: "" # v1, v1alpha3 or v1alpha2; if empty, v1alpha2 if the cluster serves it but not v1, otherwise v1
 
 # Certificates. You or cert-manager create the Secrets, never the chart. Changes to them are loaded without a restart.
 tls:
@@ -193,6 +198,7 @@ scheduling:
 networkPolicy:
   enabled: true
   clientsFrom: []
+  gatewayFrom: [] # with TLSRoutes and clientsFrom: the Gateway's proxy pods, which may also reach the external port
   metricsFrom: []
   meshPort: 0 # the port on which a service mesh's traffic arrives: 4143 for Linkerd, 15008 for Istio's ambient mode. Set tls.nodes=only as well
 

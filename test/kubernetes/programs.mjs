@@ -1,6 +1,6 @@
 /**
  * Downloads Kubernetes, CoreDNS and Helm from conda-forge into a cache, pinned by checksum. The programs need only
- * the C library, so the packages are unpacked without conda. Run as a script, this file downloads all of them.
+ * the C library, so the packages are unpacked without conda. Run as a script, this file downloads those of the lab.
  */
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -40,6 +40,12 @@ const PACKAGES = [
     sha256: "8c8fbc224bbff34cfebed75cb06fc79695bc86d19fb9d6e751e6878068666edf",
     programs: ["helm4"],
   },
+  {
+    file: "traefik-3.7.1-h1266ff2_0",
+    sha256: "3b807f754028a8c3df7e3f3abc88c441b33dc6d85601ec14faaca91b106a448a",
+    programs: ["traefik"],
+    isOnDemand: true, // only one scenario needs it
+  },
 ];
 
 export const CACHE = resolve(
@@ -77,7 +83,7 @@ export function fetchPrograms(names) {
 
 if (process.argv[1] === import.meta.filename) {
   try {
-    fetchPrograms(PACKAGES.flatMap(({ programs }) => programs));
+    fetchPrograms(PACKAGES.flatMap(({ programs, isOnDemand }) => (isOnDemand ? [] : programs)));
   } catch (error) {
     console.error(error.message);
     process.exitCode = 1;

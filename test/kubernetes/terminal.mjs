@@ -10,6 +10,7 @@ const PAGES = [
   "docs/operate/kubernetes-backup.md",
   "docs/operate/kubernetes-connect.md",
   "docs/operate/kubernetes-disks.md",
+  "docs/operate/kubernetes-gateway.md",
 ];
 
 /** Returns the code blocks between this heading and the next in the chart's pages. */

@@ -38,6 +38,14 @@ spec:
       {{- with .Values.networkPolicy.clientsFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if and (include "kontiki.hasRoutes" .) .Values.networkPolicy.gatewayFrom }}
+    - ports: # the Gateway's proxies
+        - {port: {{ int .Values.listeners.external.port }}}
+        {{- with .Values.networkPolicy.meshPort }}
+        - {port: {{ int . }}}
+        {{- end }}
+      from: {{- toYaml .Values.networkPolicy.gatewayFrom | nindent 8 }}
+    {{- end }}
     - ports: # metrics
         - {port: 8080}
       {{- with .Values.networkPolicy.metricsFrom }}

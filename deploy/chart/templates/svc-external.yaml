@@ -16,8 +16,12 @@ metadata:
     {{- end }}
   {{- end }}
 spec:
+  {{- if include "kontiki.hasRoutes" $ }}
+  type: ClusterIP
+  {{- else }}
   type: {{ $external.type }}
   externalTrafficPolicy: {{ $external.trafficPolicy }}
+  {{- end }}
   publishNotReadyAddresses: true # clients need a partition's leader, ready or not
   {{- include "kontiki.ipFamilies" $ }}
   selector:

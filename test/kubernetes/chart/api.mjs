@@ -17,6 +17,7 @@ const KINDS = {
   },
   "apps/v1": { StatefulSet: "statefulsets" },
   "batch/v1": { CronJob: "cronjobs", Job: "jobs" },
+  "gateway.networking.k8s.io/v1": { TLSRoute: "tlsroutes" },
   "networking.k8s.io/v1": { NetworkPolicy: "networkpolicies" },
   "policy/v1": { PodDisruptionBudget: "poddisruptionbudgets" },
 };

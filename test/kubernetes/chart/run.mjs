@@ -13,6 +13,7 @@ import { checkBackup } from "./backup.mjs";
 import { checkBalance } from "./balance.mjs";
 import { checkConsole } from "./console.mjs";
 import { checkDisks } from "./disks.mjs";
+import { checkGateway } from "./gateway.mjs";
 import { checkLargeMachines } from "./large-machines.mjs";
 import { SLIPS, WISHES } from "./refused.mjs";
 import { layOutElsewhere } from "./processors.mjs";
@@ -140,12 +141,13 @@ for (const major of MAJORS) {
 
 // ---- as Kubernetes sees it
 
-await check(`${all.length} objects are what Kubernetes' schemas say`, () => againstSchemas(all));
-await check("they have no unknown field, no null and nothing of a wrong type", () => againstTypes(all));
+const typed = all.filter(({ kind }) => kind !== "TLSRoute"); // gateway.mjs validates the routes
+await check(`${typed.length} objects are what Kubernetes' schemas say`, () => againstSchemas(typed));
+await check("they have no unknown field, no null and nothing of a wrong type", () => againstTypes(typed));
 
 const CORE = /^(v1|apps\/v1|batch\/v1|policy\/v1|networking\.k8s\.io\/v1)$/;
-const WITH_OPERATORS = new Set(["PodMonitor", "PrometheusRule"]);
-await check("nothing but core kinds, and no rights; Prometheus' kinds where they are asked for", () => [
+const WITH_OPERATORS = new Set(["PodMonitor", "PrometheusRule", "TLSRoute"]);
+await check("nothing but core kinds, and no rights; other kinds only where they are asked for", () => [
   ...rendered
     .get("default values")
     .filter((object) => !CORE.test(object.apiVersion))
@@ -548,6 +550,7 @@ await checkLargeMachines({
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkSchemas({ check, chart, objectsOf, rendered });
+await checkGateway({ check, chart, objectsOf, rendered });
 await checkSecurity({ check, chart, objectsOf });
 await checkTakeover({ check, chart, folder: app.folder, objectsOf });
 await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });

@@ -9,6 +9,7 @@
  *   play       runs it, and returns its figures
  */
 import { CONNECT } from "./connect.mjs";
+import { GATEWAY } from "./gateway.mjs";
 import { LARGE_MACHINES } from "./large-machines.mjs";
 import { LIFECYCLE } from "./lifecycle.mjs";
 import { NAMES } from "./names.mjs";
@@ -31,6 +32,7 @@ export const SCENARIOS = {
   ...UPGRADES,
   ...SECURE,
   ...PORT_SCENARIOS,
+  ...GATEWAY,
   ...TEAMS,
   ...NAMES,
   ...LARGE_MACHINES,
