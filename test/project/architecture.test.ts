@@ -46,6 +46,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
     "src/controller/coordination/calls/envelope.ts",
   ],
   testcontainers: ["src/testcontainers.ts"],
+  "@marcbachmann/cel-js": ["src/tools/records/where/cel.ts"],
   yaml: ["src/tools/cluster-file/yaml.ts"],
   snappy: ["src/protocol/records/snappy.ts"],
   snappyjs: ["src/protocol/records/snappy.ts"],

@@ -18,6 +18,8 @@ import {
   type LineFormat,
   type Printed,
 } from "../../tools/records/consume-format-string.js";
+import type { Select } from "../../tools/records/fetch-records.js";
+import type { ConsumeFilter } from "../../tools/records/where/consume-filter.js";
 import { idleTimeout } from "../../tools/records/idle-timeout.js";
 import { OutputNotes } from "../../tools/records/ambiguous-output-warnings.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
@@ -41,6 +43,7 @@ export type Given = ClusterOptions &
   LineOptions &
   RegistryOptions & {
     readonly key?: string;
+    readonly where?: string;
     readonly mapEntries?: MapEntries;
     readonly isLevelNamed?: boolean;
     /** Ends the command once no record has arrived for this long. */
@@ -54,6 +57,8 @@ const STOPPED = 130;
 class OutputClosed extends Error {}
 
 export async function runConsume(topics: readonly string[], options: Given): Promise<void> {
+  const where = options.where === undefined ? null : await parseFilter(options.where);
+  const isFiltered = where !== null || options.key !== undefined;
   const lineOf = linesFor(options, terminalColumns() !== null);
   const parts = decodedParts(options);
   const isPlain = !options.json && !options.raw && options.format === undefined && terminalColumns() === null;
@@ -97,18 +102,18 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
           ...(options.group === undefined ? [] : [untilSignal()]),
         ]);
         const read = async (shown: typeof show, registry: RegistryClient | null = null) => {
-          const select =
-            options.key === undefined ? undefined : await selectKey(client, registry, options.key, options);
+          const select = isFiltered ? await selection(client, registry, where, options) : undefined;
           await consume(
             client,
             topics,
             { ...options, stop, select },
             { show: idle?.watch(shown) ?? shown, note: printLine },
           );
-          if (select !== undefined && printed === 0)
-            note(`found no record with the key ${JSON.stringify(options.key)}`);
+          where?.finish();
+          if (isFiltered && printed === 0)
+            note(`found no record ${where ? "that matches" : `with the key ${JSON.stringify(options.key)}`}`);
         };
-        if (decoded.length === 0 && (options.key === undefined || options.decode === false)) return read(show);
+        if (decoded.length === 0 && (!isFiltered || options.decode === false)) return read(show);
         return withRegistryIfAny(client, options, async (registry) => {
           if (registry === null) return read(show);
           const { decoding } = await import("../../tools/schemas/decode-consumed-records.js");
@@ -123,10 +128,23 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
   exit(0);
 }
 
-async function selectKey(client: KafkaClient, registry: RegistryClient | null, key: string, { mapEntries }: Given) {
+async function parseFilter(text: string): Promise<ConsumeFilter> {
+  const { ConsumeFilter } = await import("../../tools/records/where/consume-filter.js");
+  return new ConsumeFilter(text, note);
+}
+
+async function selection(
+  { reach: { clock } }: KafkaClient,
+  registry: RegistryClient | null,
+  where: ConsumeFilter | null,
+  { key, mapEntries }: Given,
+): Promise<Select | undefined> {
   const { keyFilter } = await import("../../tools/records/key-filter.js");
   const { RecordDecoder } = await import("../../tools/schemas/record-decoder.js");
-  return keyFilter(key, registry && new RecordDecoder(registry, client.reach.clock), note, mapEntries);
+  const decoder = registry && new RecordDecoder(registry, clock);
+  const byKey = key === undefined ? undefined : keyFilter(key, decoder, note, mapEntries);
+  const byFields = where?.select(clock, decoder, mapEntries);
+  return byKey && byFields ? async (records) => byFields(await byKey(records)) : (byKey ?? byFields);
 }
 
 /**

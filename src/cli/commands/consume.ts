@@ -82,6 +82,12 @@ export function consumeCommand(program: Command): void {
         "group",
       ),
     )
+    .addOption(
+      new Option(
+        "--where <expression>",
+        "Print only records that match this CEL expression over key, value, headers, timestamp, partition and offset; --max and --last count matches",
+      ).conflicts("group"),
+    )
     .option("--skip-missing", "With --no-follow or --until: continue even if records are deleted before they are read")
     .option("--max-messages, --max <count>", "Stop after this many records", integerBetween(1, Number.MAX_SAFE_INTEGER))
     .option("--no-follow", "Stop at the current end of the topic")
@@ -129,6 +135,7 @@ export function consumeCommand(program: Command): void {
       "kontiki consume orders --last 10 --no-follow --json",
       "kontiki consume orders payments --group audit --format '%t %p %o %k %s\\n'",
       "kontiki consume orders --from -2h --until -1h --key paris",
+      `kontiki consume orders --where 'value.status == "FAILED" && value.total > 100'`,
       "kontiki consume pictures --max 1 --raw > logo.png",
       "kontiki consume orders --registry http://localhost:8081",
     );
