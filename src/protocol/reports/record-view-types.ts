@@ -11,6 +11,10 @@ export interface RecordsQuery {
   readonly key: string;
   /** A case-insensitive substring of the key, the value or a header. */
   readonly text: string;
+  /** An expression, in the syntax of `kontiki consume --where`. */
+  readonly where?: string;
+  /** Whether to list the `fields` of each record. */
+  readonly fields?: boolean;
   /** Whether to include the records of open and aborted transactions. */
   readonly uncommitted: boolean;
 }
@@ -45,6 +49,13 @@ export interface ShownBytes {
   readonly schema?: ShownSchema;
 }
 
+export interface ShownFields {
+  /** The beginning of each field's value, by a path such as `value.customer.name`. */
+  readonly texts: { readonly [path: string]: string };
+  /** Whether the record may have further fields. */
+  readonly isCut: boolean;
+}
+
 export interface ShownRecord {
   readonly partition: number;
   readonly offset: number;
@@ -59,6 +70,7 @@ export interface ShownRecord {
   readonly headers: readonly { readonly key: string; readonly value: ShownBytes | null }[];
   /** The total number of headers. It exceeds the length of `headers` if that list is truncated. */
   readonly headerCount: number;
+  readonly fields?: ShownFields;
   /** Whether any part is truncated or omitted. The `record` route returns the complete record. */
   readonly isCut: boolean;
 }
@@ -76,6 +88,8 @@ export interface RecordsStep {
   readonly searched: number;
   readonly left: number;
   readonly behind: number;
+  /** The likely reason why `where` matched nothing, such as a misspelt field. */
+  readonly hint?: string | null | undefined;
   /** Messages that explain any omitted data. */
   readonly notes: readonly string[];
 }

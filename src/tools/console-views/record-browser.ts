@@ -31,7 +31,7 @@ import { typed } from "./form-parsing-helpers.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type OffsetRange, offsetRangesOf, heldNotes, withBounds } from "./records/offset-ranges.js";
 import { Merge } from "./records/merge-partitions-by-timestamp.js";
-import { searchOf } from "./records/search-filter.js";
+import { stepFilter } from "./records/step-filter.js";
 import { IN_LIST, shownRecords, WHOLE } from "./records/display-records.js";
 import { BoundedSchemaDecoder } from "./records/schema-decoder.js";
 import { TopicReader } from "./records/topic-reader.js";
@@ -70,7 +70,7 @@ export async function recordsStep(
   const from = typed("from", query.from, startAt) ?? "latest";
   return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
     const schemas = newSchemas();
-    const matches = searchOf(query, schemas?.jsonOf.bind(schemas));
+    const { matches, where } = stepFilter(query, schemas, client.reach.clock);
     const cursor = options.cursor === null ? null : readCursor(options.cursor, reader.leaders.topicId);
     const direction = cursor?.direction ?? (from === "latest" ? "older" : "newer");
     const extents = await offsetRangesOf(reader, partitions);
@@ -95,12 +95,19 @@ export async function recordsStep(
     const held = await heldNotes(reader, extents);
     return {
       direction,
-      records: await shownRecords(hits, IN_LIST, newSchemas()),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields),
       next: left === 0 ? null : cursorText(movedTo(reader, direction, cursor, reached)),
       back: cursorText(turned(movedTo(reader, direction, cursor, places))),
       searched: scans.reduce((sum, { begin, place }) => sum + Math.abs(place.at - begin.at), 0),
       ...{ left, behind },
-      notes: [...reader.notes, ...merge.notes, ...(schemas?.notes ?? []), ...held],
+      ...(where && { hint: where.hint }),
+      notes: [
+        ...reader.notes,
+        ...merge.notes,
+        ...(schemas?.notes ?? []),
+        ...(where?.skipped ? [where.skipped] : []),
+        ...held,
+      ],
     };
   });
 }
@@ -116,7 +123,7 @@ export async function newRecords(
 ): Promise<NewRecords> {
   return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
     const schemas = newSchemas();
-    const matches = searchOf(query, schemas?.jsonOf.bind(schemas));
+    const { matches, where } = stepFilter(query, schemas, client.reach.clock);
     const { clock } = client.reach;
     const cursor = readCursor(options.cursor, reader.leaders.topicId);
     const lookMs = Math.max(LOOK_MS, partitions.length);
@@ -142,10 +149,16 @@ export async function newRecords(
     // Report open transactions only for partitions whose last stable offset has not advanced.
     const still = [...extents].filter(([partition, { end }]) => end === cursor.places[partition]?.at);
     return {
-      records: await shownRecords(hits, IN_LIST, newSchemas()),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields),
       next: cursorText(movedTo(reader, "newer", cursor, new Map(read.map((one) => [one.partition, one.begin])))),
       skipped: read.reduce((sum, { place, stop }) => sum + place.at - stop, 0),
-      notes: [...reader.notes, ...merge.notes, ...(schemas?.notes ?? []), ...(await heldNotes(reader, new Map(still)))],
+      notes: [
+        ...reader.notes,
+        ...merge.notes,
+        ...(schemas?.notes ?? []),
+        ...(where?.skipped ? [where.skipped] : []),
+        ...(await heldNotes(reader, new Map(still))),
+      ],
     };
   });
 }

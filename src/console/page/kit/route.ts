@@ -40,11 +40,12 @@ export function useParam(name: string): readonly [string, (value: string) => voi
   return [useRoute().query.get(name) ?? "", (value) => setParams({ [name]: value })];
 }
 
-/** Updates the given query parameters without adding a history entry. An empty value removes the parameter. */
-export function setParams(changes: Query): void {
+/** Updates query parameters in place, or as a new history entry. An empty value removes the parameter. */
+export function setParams(changes: Query, { addsHistory = false } = {}): void {
   const { path, query } = parse(location.hash);
   const entries = Object.entries({ ...Object.fromEntries(query), ...changes }).filter(([, value]) => value !== "");
-  history.replaceState(null, "", href(path, Object.fromEntries(entries)));
+  const target = href(path, Object.fromEntries(entries));
+  history[addsHistory && target !== location.hash ? "pushState" : "replaceState"](null, "", target);
   dispatchEvent(new HashChangeEvent("hashchange"));
 }
 

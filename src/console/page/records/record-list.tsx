@@ -7,6 +7,8 @@ import { dateTime, plural } from "../kit/format.js";
 import { Facts, Notice } from "../kit/components.js";
 import { topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
+import { Text } from "../kit/escaped-text.js";
+import { titleOf } from "./columns.js";
 import { bytesOf } from "./byte-format-detection.js";
 import { Brief, Content, Headers } from "./key-value-viewer.js";
 import { save, wholeOf } from "./download.js";
@@ -15,15 +17,34 @@ import type { Row } from "./use-live-tail.js";
 
 export const timeOf = ({ timestamp }: ShownRecord) => (timestamp === -1 ? "no time" : dateTime(timestamp));
 
-export function RecordList({ topic, rows, onOpen }: { topic: string; rows: readonly Row[]; onOpen: () => void }) {
+interface ListProps {
+  topic: string;
+  columns: readonly string[];
+  onOpen: () => void;
+}
+
+/** A column's share of the width follows its longest text, within these bounds in characters. */
+const WIDTH = { min: 8, key: 16, max: 40 };
+
+function widthOf(path: string, rows: readonly Row[]): number {
+  if (path === "key" || path === "value") return path === "key" ? WIDTH.key : WIDTH.max;
+  const lengths = rows.map((row) => (typeof row === "number" ? 0 : (row.fields?.texts[path]?.length ?? 0)));
+  return Math.min(WIDTH.max, Math.max(WIDTH.min, titleOf(path).length, ...lengths));
+}
+
+export function RecordList({ topic, rows, columns, onOpen }: ListProps & { rows: readonly Row[] }) {
+  const widths = columns.map((path) => `minmax(0, ${widthOf(path, rows)}fr)`).join(" ");
   return (
-    <div class="records">
+    <div class="records" style={{ "--columns": widths }}>
       <div class="record-line record-titles" aria-hidden="true">
         <span>Time</span>
         <span class="number">Partition</span>
         <span class="number">Offset</span>
-        <span>Key</span>
-        <span>Value</span>
+        {columns.map((path) => (
+          <span key={path} title={path}>
+            <Text text={titleOf(path)} />
+          </span>
+        ))}
       </div>
       <ol aria-label="Records">
         {rows.map((row, i) =>
@@ -32,7 +53,13 @@ export function RecordList({ topic, rows, onOpen }: { topic: string; rows: reado
               Skipped {plural(row, "offset")} here: more arrived than the page can show.
             </li>
           ) : (
-            <Record key={`${row.partition}-${row.offset}`} topic={topic} record={row} onOpen={onOpen} />
+            <Record
+              key={`${row.partition}-${row.offset}`}
+              topic={topic}
+              record={row}
+              columns={columns}
+              onOpen={onOpen}
+            />
           ),
         )}
       </ol>
@@ -40,9 +67,30 @@ export function RecordList({ topic, rows, onOpen }: { topic: string; rows: reado
   );
 }
 
-function Record({ topic, record, onOpen }: { topic: string; record: ShownRecord; onOpen: () => void }) {
+function Cell({ path, record: { key, value, fields } }: { path: string; record: ShownRecord }) {
+  const absent = key === null ? "null" : "null (tombstone)";
+  if (path === "key" || path === "value")
+    return (
+      <span class={`mono record-${path}`}>
+        <span class="unseen">{path} </span>
+        {path === "key" ? <Brief part={key} /> : <Brief part={value} absent={absent} hasLines />}
+      </span>
+    );
+  const text = fields?.texts[path];
+  const missing = value === null && path.startsWith("value") ? "null" : fields?.isCut ? "record too large" : "–";
+  return (
+    <span class="mono record-field" title={text}>
+      <span class="record-label muted">
+        <Text text={titleOf(path)} />{" "}
+      </span>
+      {text === undefined ? <span class="muted">{missing}</span> : <Text text={text} />}
+    </span>
+  );
+}
+
+function Record({ topic, record, columns, onOpen }: ListProps & { record: ShownRecord }) {
   const [isOpen, setOpen] = useState(false);
-  const { partition, offset, key, value, headerCount } = record;
+  const { partition, offset, headerCount } = record;
   const toggled = (opens: boolean) => {
     setOpen(opens);
     if (opens) onOpen();
@@ -60,14 +108,9 @@ function Record({ topic, record, onOpen }: { topic: string; record: ShownRecord;
             <span class="record-label">offset </span>
             {offset}
           </span>
-          <span class="mono record-key">
-            <span class="unseen">key </span>
-            <Brief part={key} />
-          </span>
-          <span class="mono record-value">
-            <span class="unseen">value </span>
-            <Brief part={value} absent={key === null ? "null" : "null (tombstone)"} hasLines />
-          </span>
+          {columns.map((path) => (
+            <Cell key={path} path={path} record={record} />
+          ))}
           {headerCount > 0 && <small class="muted wide">{plural(headerCount, "header")}</small>}
         </summary>
         {isOpen && <Details topic={topic} listed={record} />}

@@ -8,6 +8,7 @@ import { count, plural } from "../kit/format.js";
 import { Card, Command, Empty, Notice } from "../kit/components.js";
 import { setParams, useRoute } from "../kit/route.js";
 import { Text } from "../kit/escaped-text.js";
+import { ColumnPicker, columnsOf } from "./columns.js";
 import { saveRecords } from "./download.js";
 import { RecordList, timeOf } from "./record-list.js";
 import { type Search, SearchForm } from "./search-form.js";
@@ -17,26 +18,27 @@ import { PAGE_RECORDS, type Scan, type Start, useScan } from "./use-record-scan.
 
 export function RecordsTab({ topic, partitions }: { topic: string; partitions: number }) {
   const { query: params } = useRoute();
-  const [key = "", text = "", partition = "", from = "", all = ""] = [
+  const [key = "", text = "", where = "", partition = "", from = "", all = ""] = [
     "key",
     "text",
+    "where",
     "partition",
     "from",
     "uncommitted",
   ].map((name) => params.get(name) ?? "");
   const search = useMemo(
-    () => ({ key, text, partition, from, uncommitted: all !== "" }),
-    [key, text, partition, from, all],
+    () => ({ key, text, where, partition, from, uncommitted: all !== "" }),
+    [key, text, where, partition, from, all],
   );
   const first = useMemo(
-    (): Start => ({ query: { ...search, topic, from: withZone(from) }, cursor: null }),
+    (): Start => ({ query: { ...search, topic, from: withZone(from), fields: true }, cursor: null }),
     [topic, search],
   );
   const [turned, turnTo] = useState(first);
   const start = turned.query === first.query ? turned : first;
   const turn = (cursor: string | null) => turnTo({ query: first.query, cursor });
   const onSearch = (next: Search, follows = false) => {
-    setParams({ ...next, uncommitted: next.uncommitted && 1, follow: follows && 1 });
+    setParams({ ...next, uncommitted: next.uncommitted && 1, follow: follows && 1 }, { addsHistory: true });
     turn(null);
   };
 
@@ -53,7 +55,9 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
   const inOrder = (page?.direction === "older") === isNewestFirst ? found : found.toReversed();
   const rows = [...live.rows, ...inOrder].slice(0, LIVE_ROWS_MAX);
   const records = rows.filter((row) => typeof row !== "number");
-  const isSearch = key !== "" || text !== "";
+  const isSearch = key !== "" || text !== "" || where !== "";
+  const columns = columnsOf(params.get("columns") ?? "", records);
+  const [isPicking, setPicking] = useState(false);
   const isPaused = !follows && live.rows.length > 0;
   const isCut = live.rows.length + found.length > LIVE_ROWS_MAX;
   const notes = new Set([...(page?.notes ?? []), ...live.notes]);
@@ -83,7 +87,10 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
         partitions={partitions}
         onSearch={(next) => onSearch(next, follows && next.from === "")}
       />
-      {error !== null && <Notice tone="bad">{error}</Notice>}
+      {error !== null && (
+        <Notice tone="bad">{error.includes("^\n") ? <samp class="record-mistake">{error}</samp> : error}</Notice>
+      )}
+      {rows.length === 0 && page?.hint && <Notice tone="warn">{page.hint}</Notice>}
       {notes.size > 0 && <Notice tone="warn">{[...notes].join("\n")}</Notice>}
       {key !== "" && isAtTop && (
         <LastOfKey search={search} records={records} isPartial={notes.size > 0 || typeof rows[0] === "number"} />
@@ -97,17 +104,23 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
               : page !== null &&
                 `${isPaused ? "Paused: " : ""}${plural(records.length, "record")}, ${order}${isCut ? ". Refresh to go to older ones" : ""}`}
         </span>
+        <button type="button" aria-expanded={isPicking} onClick={() => setPicking(!isPicking)}>
+          Columns
+        </button>
         <Progress scan={scan} isSearch={isSearch && (!follows || scan.isRunning)} />
         {!follows && (page !== null || scan.error === null) && (
           <Pager page={page} {...{ isNewestFirst, isCut, turn, onward }} isFirst={start.cursor === null} />
         )}
       </div>
+      {isPicking && <ColumnPicker columns={columns} records={records} />}
       {rows.length > 0 ? (
-        <RecordList key={topic} topic={topic} rows={rows} onOpen={pause} />
+        <RecordList key={topic} topic={topic} rows={rows} columns={columns} onOpen={pause} />
       ) : page === null ? (
         scan.isRunning && <p class="loading">Loading…</p>
       ) : (
-        page.next === null && <NoRecords topic={topic} page={page} {...{ isSearch, follows, isAtTop }} />
+        page.next === null && (
+          <NoRecords topic={topic} page={page} hasKey={key !== ""} {...{ isSearch, follows, isAtTop }} />
+        )
       )}
       {!follows &&
         !isCut &&
@@ -207,6 +220,7 @@ function LastOfKey({
         <Text text={search.key} />
       </code>
       {search.text !== "" && " and this text"}
+      {search.where !== "" && " that matches the filter"}
       {isPartial && ", excluding omitted records,"} is in{" "}
       <strong>
         partition {last.partition} at offset {last.offset}
@@ -217,12 +231,23 @@ function LastOfKey({
   );
 }
 
-function NoRecords(props: { topic: string; page: RecordsStep; isSearch: boolean; follows: boolean; isAtTop: boolean }) {
-  const { topic, page, isSearch, follows, isAtTop } = props;
+function NoRecords(props: {
+  topic: string;
+  page: RecordsStep;
+  hasKey: boolean;
+  isSearch: boolean;
+  follows: boolean;
+  isAtTop: boolean;
+}) {
+  const { topic, page, hasKey, isSearch, follows, isAtTop } = props;
   if (follows) return <Empty title="Waiting for records" />;
   if (!isAtTop) return <Empty title={`No ${page.direction} records${isSearch ? " match" : ""}`} />;
   if (isSearch)
-    return <Empty title="No record matches">Key requires an exact match; use Text to search for part of a key.</Empty>;
+    return (
+      <Empty title="No record matches">
+        {hasKey && "Key requires an exact match; use Text to search for part of a key."}
+      </Empty>
+    );
   if (page.notes.length > 0) return <Empty title="No records to show" />;
   return (
     <Empty title="No records">

@@ -3,14 +3,17 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import type { RecordsQuery } from "../../../protocol/reports/record-view-types.js";
 import { Field } from "../kit/components.js";
 
-export type Search = Omit<RecordsQuery, "topic">;
+export type Search = Required<Omit<RecordsQuery, "topic" | "fields">>;
 
-const NO_SEARCH: Search = { key: "", text: "", partition: "", from: "", uncommitted: false };
+const NO_SEARCH: Search = { key: "", text: "", where: "", partition: "", from: "", uncommitted: false };
 
 export function SearchForm(props: { search: Search; partitions: number; onSearch: (search: Search) => void }) {
   const { search, partitions, onSearch } = props;
   const [draft, setDraft] = useState(search);
   useLayoutEffect(() => setDraft(search), [search]);
+  // A narrow screen shows only the filter, unless the other inputs are in use.
+  const [isOpened, setOpened] = useState(false);
+  const usesMore = Object.values({ ...search, where: "" }).some(Boolean);
   const input = (name: Exclude<keyof Search, "uncommitted">) => ({
     value: draft[name],
     autocomplete: "off",
@@ -21,7 +24,7 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
   });
   return (
     <form
-      class="record-search"
+      class={isOpened || usesMore ? "record-search" : "record-search record-search-brief"}
       role="search"
       aria-label="Records"
       onSubmit={(event) => {
@@ -29,6 +32,14 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
         onSearch(draft);
       }}
     >
+      <Field label="Filter">
+        <input
+          type="search"
+          class="mono"
+          placeholder={'such as value.status == "FAILED" && value.total > 100'}
+          {...input("where")}
+        />
+      </Field>
       <Field label="Key">
         <input type="search" placeholder="the whole key" {...input("key")} />
       </Field>
@@ -55,6 +66,11 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
         {Object.values(search).some(Boolean) && (
           <button type="button" onClick={() => onSearch(NO_SEARCH)}>
             Clear
+          </button>
+        )}
+        {!usesMore && (
+          <button type="button" class="quiet record-more" aria-expanded={isOpened} onClick={() => setOpened(!isOpened)}>
+            {isOpened ? "Fewer options" : "More options"}
           </button>
         )}
         <label class="row" title="Include records of open and aborted transactions">

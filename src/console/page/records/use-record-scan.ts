@@ -65,6 +65,7 @@ function joined(page: RecordsStep, step: RecordsStep): RecordsStep {
     next: step.next,
     searched: page.searched + step.searched,
     left: step.left,
+    hint: page.hint && step.hint,
     notes: [...new Set([...page.notes, ...step.notes])].slice(-NOTES_MAX),
   };
 }

@@ -45,8 +45,13 @@ export const RECORD_ROUTES: Routes = {
 };
 
 function queryOf(body: Body): RecordsQuery {
-  const fields = texts(body, "partition", "from", "key", "text");
-  return { ...fields, topic: required(body, "topic"), uncommitted: body["uncommitted"] === true };
+  const inputs = texts(body, "partition", "from", "key", "text", "where");
+  return {
+    ...inputs,
+    topic: required(body, "topic"),
+    uncommitted: body["uncommitted"] === true,
+    fields: body["fields"] === true,
+  };
 }
 
 function maxRecordsOf({ most = RECORDS_MAX }: Body): number {

@@ -5,6 +5,7 @@ import type { ShownBytes, ShownRecord } from "../../../protocol/reports/record-v
 import type { RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { textOrBase64 } from "../../records/consume.js";
 import type { PartitionHit } from "./merge-partitions-by-timestamp.js";
+import { fieldsOf } from "./record-fields.js";
 import { HEADERS_MAX } from "./search-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 
@@ -30,9 +31,10 @@ export async function shownRecords(
   hits: readonly PartitionHit[],
   limits: Limits,
   schemas: BoundedSchemaDecoder | null,
+  withFields = false,
 ): Promise<readonly ShownRecord[]> {
   const records: ShownRecord[] = [];
-  for (const hit of hits) records.push(await shownRecord(hit, limits, schemas));
+  for (const hit of hits) records.push(await shownRecord(hit, limits, schemas, withFields));
   return records;
 }
 
@@ -40,6 +42,7 @@ async function shownRecord(
   hit: PartitionHit,
   limits: Limits,
   schemas: BoundedSchemaDecoder | null,
+  withFields: boolean,
 ): Promise<ShownRecord> {
   const { partition, offset, timestamp, batch, bytes } = hit;
   const record = new RecordCursor(bytes, 1);
@@ -61,6 +64,7 @@ async function shownRecord(
     codec: CODECS[batch.codec] ?? "unknown",
     isTransactional: batch.transactional,
     headerCount: record.headerCount,
+    ...(withFields && { fields: await fieldsOf(record, schemas) }),
     isCut:
       headers.length < record.headerCount ||
       parts.some((one) => one?.isCut === true) ||

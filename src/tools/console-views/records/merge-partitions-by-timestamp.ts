@@ -7,8 +7,7 @@ import { Heap } from "../../../platform/base/min-heap.js";
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import type { Place } from "./cursor.js";
 import { PartitionScan, type Step } from "./partition-scan.js";
-import type { Hit } from "./scan-batch.js";
-import type { Matches } from "./search-filter.js";
+import type { Hit, ScanFilter } from "./scan-batch.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 import type { TopicReader, Wanted } from "./topic-reader.js";
 
@@ -32,7 +31,7 @@ export class Merge implements Step {
   constructor(
     readonly reader: TopicReader,
     readonly direction: Direction,
-    readonly matches: Matches | null,
+    readonly matches: ScanFilter | null,
     public maxRecords: number,
     public leftBytes = STEP_BYTES,
     readonly schemas: BoundedSchemaDecoder | null = null,

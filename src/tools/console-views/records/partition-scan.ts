@@ -11,8 +11,7 @@ import { eachRecord, RecordFault, recordsSection } from "../../../protocol/recor
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Place } from "./cursor.js";
-import { beyond, type Hit, scanBatch } from "./scan-batch.js";
-import type { Matches } from "./search-filter.js";
+import { beyond, type Hit, scanBatch, type ScanFilter } from "./scan-batch.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 
 /** The maximum decompressed size of one batch. */
@@ -26,7 +25,7 @@ const FILL = 0.75;
 /** The state shared by all partition scans of one step. */
 export interface Step {
   readonly direction: Direction;
-  readonly matches: Matches | null;
+  readonly matches: ScanFilter | null;
   /** The schema decoder that `matches` uses. Null without a registry. */
   readonly schemas: Pick<BoundedSchemaDecoder, "isWaiting" | "isSpent"> | null;
   /** The number of records that the step still needs. */
@@ -142,7 +141,7 @@ export class PartitionScan {
     const isRead = batches.every((batch, i) => {
       if (i > 0 && step.leftBytes <= 0) return false;
       hits.push(...this.#readBatch(batch, step.maxRecords - hits.length));
-      if (step.schemas?.isSpent === true) step.leftBytes = 0;
+      if (step.schemas?.isSpent === true || step.matches?.isSpent?.() === true) step.leftBytes = 0;
       return hits.length < step.maxRecords && step.schemas?.isWaiting !== true;
     });
     if (isRead) this.#read = { at: end, bound: this.#read.bound };
@@ -158,7 +157,7 @@ export class PartitionScan {
     try {
       const section = recordsSection(bytes, header, BATCH_MAX_BYTES);
       if (header.codec !== 0) this.step.leftBytes -= section.length;
-      const { hits, at, bound } = scanBatch(header, section, scan);
+      const { hits, at, bound } = scanBatch(header, section, scan, this.partition);
       if (this.step.schemas?.isWaiting === true) return []; // the batch is rescanned once its schemas are loaded
       this.#read = { at, bound };
       return hits;

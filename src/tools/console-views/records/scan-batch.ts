@@ -8,7 +8,12 @@ import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { RecordCursor } from "../../../protocol/records/record-reader.js";
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import type { Place } from "./cursor.js";
-import type { Matches } from "./search-filter.js";
+
+export interface ScanFilter {
+  (record: RecordCursor, partition: number, offset: number, timestamp: number): boolean;
+  /** Whether the filter has used up its time, so that the step should end after this batch. */
+  isSpent?: () => boolean;
+}
 
 export interface Hit {
   readonly batch: BatchHeader;
@@ -23,7 +28,7 @@ export interface BatchScan extends Place {
   readonly direction: Direction;
   /** Where the scan of the partition ends. */
   readonly stop: number;
-  readonly matches: Matches | null;
+  readonly matches: ScanFilter | null;
   /** The maximum number of matches to return. At least 1. */
   readonly maxRecords: number;
 }
@@ -38,7 +43,7 @@ export function rankOf(direction: Direction, timestamp: number): number {
 }
 
 /** @param section the batch's records, decompressed. @throws RecordFault */
-export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchScan): Scanned {
+export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchScan, partition = 0): Scanned {
   const { direction, matches, maxRecords } = scan;
   const [from, end] = direction === "older" ? [scan.stop, scan.at] : [scan.at, scan.stop];
   const record = new RecordCursor(section, batch.recordCount);
@@ -51,7 +56,7 @@ export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchSc
     const timestamp = batch.logAppendTime ? batch.maxTimestamp : batch.baseTimestamp + record.timestampDelta;
     const rank = rankOf(direction, timestamp);
     const last = hits.at(-1);
-    if (matches === null || matches(record)) {
+    if (matches === null || matches(record, partition, offset, timestamp)) {
       const bytes = section.subarray(record.recordAt, record.recordEnd);
       hits.push({ batch, offset, timestamp, bytes, rank: direction === "newer" ? Math.max(rank, rest) : rank });
       if (direction === "newer" && hits.length === maxRecords) break;
