@@ -147,6 +147,51 @@ export function recordsTests(stage: Stage): void {
     await page.getByText("Skipped 30 offsets here").waitFor();
   });
 
+  test("the page and the command share a filter, and the URL keeps it and the columns", async () => {
+    const event = (id: number, status: string): Message => ({
+      key: `order-${id}`,
+      headers: { "trace-id": `t${id}` },
+      value: `{"specversion":"1.0","source":"/shop","type":"order.${status.toLowerCase()}","data":{"status":"${status}","id":900719925474099${id}}}`,
+    });
+    await create("cloud-events", 1, [
+      event(2, "FAILED"),
+      event(3, "FAILED"),
+      event(4, "PAID"),
+      { key: "gone", value: null },
+      { value: "text" },
+    ]);
+    const where = 'value.data.status == "FAILED" && value.data.id > 9007199254740992';
+    const page = await stage.open("#/topics/cloud-events/records");
+    const cells = () => expect.poll(() => page.locator(".record-field > bdi").allTextContents(), PATIENT);
+    const filter = async (text: string) => {
+      await page.getByLabel("Filter", { exact: true }).fill(text);
+      await page.keyboard.press("Enter");
+    };
+    await cells().toContain("order.paid");
+    await filter(where);
+    await cells().toEqual(["order.failed", '{"status":"FAILED","id":9007199254740993}']);
+    await button(page, "Columns").click();
+    for (const path of ["value.type", "value.data", "value.data.id", 'headers["trace-id"]'])
+      await page.getByLabel(path, { exact: true }).click();
+    await stage.checkAccess(page);
+    await page.reload();
+    await cells().toEqual(["9007199254740993", "t3"]);
+    expect((await downloaded(page, button(page, "Download 1 record"))).toString()).toBe(
+      await stage.command("consume", "cloud-events", "--json", "--max", "1", "--where", where),
+    );
+
+    await filter("value.dtaa.id > 1");
+    await page.getByText("value.dtaa could not be evaluated for any record").waitFor();
+    await filter("value.type = 1");
+    await page.getByText(/at position 12[^]*Example/).waitFor();
+    await page.goBack();
+    await page.goBack();
+    await cells().toEqual(["9007199254740993", "t3"]);
+    await button(page, "Follow live").click();
+    await send("cloud-events", [event(5, "PAID"), event(6, "FAILED")]);
+    await cells().toEqual(["9007199254740996", "t6", "9007199254740993", "t3"]);
+  });
+
   test("a long search shows how far it is, stops, and goes on", async () => {
     await create(
       "haystack",

@@ -70,6 +70,13 @@ export function schemaTests(stage: Stage): void {
     await values().toEqual([`value schema ${id} ${json}`]);
     await page.goto(`${stage.url()}/#/topics/crates/records?key=l`);
     await values().toEqual([expect.stringContaining('"Al"')]);
+    const where = `key == "k" && value.serial == ${LONG}`;
+    await page.goto(`${stage.url()}/#/topics/crates/records?where=${encodeURIComponent(where)}&columns=value.serial`);
+    await textOf(page.locator(".record-field > bdi")).toBe(LONG);
+    const consume = ["consume", "crates", "--no-follow", "--format", "%o", "--where"];
+    expect(await stage.command(...consume, where)).toBe("0");
+    // The last record cannot be decoded, so it might match.
+    expect(await stage.cluster.command(...consume, "value.serial == 1")).toMatchObject({ code: 1, stdout: "1" });
 
     await page.goto(`${stage.url()}/#/topics/crates/records`);
     await values().toHaveLength(3);
