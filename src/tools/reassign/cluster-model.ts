@@ -136,8 +136,8 @@ export class ClusterModel {
     return this.candidates.map(({ id }) => {
       const disks = this.#disks.get(id);
       if (disks === undefined) return { id, capacity: average, limit: Infinity };
-      const own = sumOf(this.partitions, (one) => (one.disks.get(id) === undefined ? 0 : one.given.bytes));
-      return { id, capacity: total(disks), limit: own + sumOf(disks, (one) => one.headroom) };
+      const own = (disk: Space) => sumOf(this.partitions, (one) => (one.disks.get(id) === disk ? one.given.bytes : 0));
+      return { id, capacity: total(disks), limit: sumOf(disks, (disk) => Math.max(0, own(disk) + disk.headroom)) };
     });
   }
 
