@@ -55,6 +55,7 @@ import { usableHeapBytes } from "../platform/world/memory-budget-split.js";
 import type { World } from "../platform/world/side-effects-interface.js";
 import type { BrokerConfig } from "./config.js";
 import { watchMemory } from "./memory-budget-updater.js";
+import { AuditTrail } from "../broker/server/audit/audit-trail.js";
 
 /** Log recovery progress: the number of logs opened so far, out of those found on disk. */
 export interface Recovery {
@@ -201,6 +202,7 @@ export async function startBroker(
   const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);
   const admission = new Admission(world, nodeId, coordination);
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
+  const audit = new AuditTrail(world, coordination);
   const schemas: RegistryRouter = new RegistryRouter(world, {
     nodeId,
     softwareVersion: VERSION,
@@ -208,7 +210,7 @@ export async function startBroker(
     settings,
     replicas,
     admission,
-    access: new RegistryAccess(authorizer),
+    access: new RegistryAccess(authorizer, audit),
     peers: new PeerRegistry(world.clock, { nodeId, coordination, links: peers, groups }),
   });
   const services: BrokerServices = {
@@ -233,6 +235,7 @@ export async function startBroker(
     schemas,
     producerIds,
     peers,
+    audit,
     autoCreation: new AutoTopicCreation(world, coordination, settings),
     quotas,
     telemetry: new ClientTelemetry(world, coordination, settings, usableHeapBytes(world.memoryBudget.limits)),

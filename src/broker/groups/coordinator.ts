@@ -393,6 +393,15 @@ export class GroupCoordinator {
       if (context.loaded && context.leading) yield* summariesOf(context.shard.store, this.#coordination.image);
   }
 
+  /** Returns the latest offsets without waiting for their replication, or nothing if the group is not loaded here. */
+  peekOffsets(groupId: string, topic: string, partitions: readonly number[]): readonly (bigint | null)[] {
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return [];
+    const options = { image: this.#coordination.image, requireStable: false };
+    const [read] = readOffsets(found.context.shard.store, groupId, [{ topic, partitions }], options);
+    return read?.offsets.map(({ offset }) => (offset < 0n ? null : offset)) ?? [];
+  }
+
   /** Returns a group's memory usage, or 0 if this broker does not have the group. */
   heldBytes(groupId: string): number {
     const found = this.#runtime.find(groupId);

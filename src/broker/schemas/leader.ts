@@ -24,10 +24,11 @@ import { SchemaParser } from "./parsing/caching-parser-thread-client.js";
 import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./pending-request-queue.js";
 import { rejectCall, RegistryRejection } from "./errors.js";
-import type { RegistryLeader, RegistryLog, Rights } from "./registry-interfaces.js";
+import type { CallAudit, RegistryLeader, RegistryLog, Rights } from "./registry-interfaces.js";
 import { addedBytes, batchOf, checkCapacity } from "./state/record-batch-capacity-check.js";
 import type { RegistryRecord } from "./state/records.js";
 import { RegistryState } from "./state/in-memory-registry.js";
+import { auditedValues } from "./state/audited-values.js";
 
 const LARGE_BYTES = 64 * 1024;
 const DECISIONS_MAX = 5;
@@ -87,7 +88,7 @@ class Leader implements RegistryLeader {
     this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "skipped a record in _schemas");
   }
 
-  handle({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
+  handle({ method, target, body }: RegistryCall, may: Rights, audit: CallAudit = {}): Promise<RegistryResponse> {
     try {
       if (this.#isClosed) rejectCall("noLeader", NOT_LEADER);
       const call = new Call(Buffer.byteLength(body), this.world.clock);
@@ -99,6 +100,7 @@ class Leader implements RegistryLeader {
         idFloor: this.log.idFloor ?? 0,
         parser: this.#parser,
         may,
+        audit,
         slices: this.world.slices,
         list: (work) => this.#listings.run(call, work),
         query: new URLSearchParams(target.slice(path.length)),
@@ -106,7 +108,7 @@ class Leader implements RegistryLeader {
         bytes: call.bytes,
         checkWanted: call.checkWanted,
         pause: call.pause,
-        write: (decide) => this.#writes.run(call, () => this.#write(call, decide)),
+        write: (decide) => this.#writes.run(call, () => this.#write(call, audit, decide)),
       };
       const result = route(request, method, path);
       return isPromise(result) ? this.#inTime(call, result) : Promise.resolve(result);
@@ -124,7 +126,7 @@ class Leader implements RegistryLeader {
       if (!call.isWriting) respond(this.#responseTo(new RegistryRejection("noLeader", NOT_LEADER)));
   }
 
-  async #write(call: Call, decide: () => Decision | Promise<Decision>): Promise<RegistryResponse> {
+  async #write(call: Call, audit: CallAudit, decide: () => Decision | Promise<Decision>): Promise<RegistryResponse> {
     for (let attempt = 0; attempt < DECISIONS_MAX; attempt++) {
       const { replayed } = this.log;
       const { records, response } = await decide();
@@ -136,9 +138,11 @@ class Leader implements RegistryLeader {
       await call.pause();
       call.checkWanted();
       call.isWriting = true;
+      audit.written = auditedValues(this.#state, records);
       const outcome = await this.log.write(batch, replayed);
       if (outcome !== "outdated") return outcome === "committed" ? response : outcome;
       call.isWriting = false;
+      audit.written = undefined;
       if (this.#isClosed) rejectCall("noLeader", NOT_LEADER);
     }
     rejectCall(

@@ -9,6 +9,20 @@ export { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 export interface Caller {
   readonly principal: Principal;
   readonly host: string;
+  /** For the audit log. HTTP clients have none. */
+  readonly clientId?: string | undefined;
+  /** For the audit log: the verified address of the browser, if the client is a node's console. */
+  readonly browser?: string | undefined;
+}
+
+type AuditValues = { [name: string]: string | number | boolean | null };
+
+/** What a call did, for the audit log. The leader fills it in. */
+export interface CallAudit {
+  /** Set if the route makes changes. A null subject means the whole registry. */
+  route?: { readonly operation: string; readonly subject: string | null };
+  /** Set once records have been passed to the log. */
+  written?: { readonly before: AuditValues; readonly after: AuditValues } | undefined;
 }
 
 /** The registry's entry point on every broker. It uses no resources before the first call. */
@@ -43,6 +57,6 @@ export interface RegistryLeader {
   /** Applies a committed record from any writer, or skips it if unreadable. The buffers must not be retained. */
   replay(key: Uint8Array, value: Uint8Array | null): void;
   /** Never rejects, and responds within the call timeout even if a write is still pending. */
-  handle(call: RegistryCall, may: Rights): Promise<RegistryResponse>;
+  handle(call: RegistryCall, may: Rights, audit?: CallAudit): Promise<RegistryResponse>;
   close(): void;
 }

@@ -25,6 +25,7 @@ import { createRegistryLeader } from "./leader.js";
 import { RegistryMetrics } from "./metrics.js";
 import type { RegistryGroups } from "./external-topic-writer-detection.js";
 import {
+  type CallAudit,
   SCHEMAS_TOPIC,
   type Caller,
   type RegistryLeader,
@@ -65,8 +66,11 @@ export interface RouterParts {
   /** Until admission is open, this broker's metadata and ACLs may be incomplete. */
   readonly admission: { readonly isOpen: boolean };
   readonly access: {
-    /** Runs `handle` with the caller's permissions, and logs any denial. */
-    check(caller: Caller, handle: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse>;
+    /** Runs `handle` with the caller's permissions, and logs any denial or change. */
+    check(
+      caller: Caller,
+      handle: (may: Rights, audit?: CallAudit) => Promise<RegistryResponse>,
+    ): Promise<RegistryResponse>;
   };
   readonly peers: {
     forward(to: NodeId, call: RegistryCall, caller: Caller): Promise<Attempt>;
@@ -110,7 +114,7 @@ export class RegistryRouter implements SchemaRegistry {
       return notRun(
         shard.corruption ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waiting for its replicas.`,
       );
-    const response = await access.check(caller, (may) => shard.leader.handle(call, may));
+    const response = await access.check(caller, (may, audit) => shard.leader.handle(call, may, audit));
     if (!shard.leading) return { why: `The leader of the topic ${SCHEMAS_TOPIC} has changed.`, mayHaveRun: true };
     return response;
   }
@@ -182,7 +186,11 @@ export class RegistryRouter implements SchemaRegistry {
       bytesMax: Infinity,
       write: () => Promise.resolve(NEEDS_TOPIC),
     }));
-    const response = await access.check(caller, (may) => empty.handle(call, may));
+    const response = await access.check(caller, async (may, audit = {}) => {
+      const result = await empty.handle(call, may, audit);
+      audit.written = undefined; // the empty registry has no log
+      return result;
+    });
     if (this.#empty !== empty) return notRun(`The topic ${SCHEMAS_TOPIC} has just been created.`);
     return response === NEEDS_TOPIC ? notRun(creation.begin()) : response;
   }

@@ -25,6 +25,7 @@ import type { RequestTimes } from "./request-latency-histograms.js";
 import type { Authenticator } from "./sasl/authenticator.js";
 import type { ClientTelemetry } from "./telemetry/client-telemetry.js";
 import type { Tracing } from "./trace/slowest-request-recorder.js";
+import type { AuditTrail } from "./audit/audit-trail.js";
 
 export interface BrokerServices {
   readonly world: World;
@@ -33,6 +34,7 @@ export interface BrokerServices {
   readonly coordination: Coordination;
   readonly admission: Pick<Admission, "isOpen" | "wait">;
   readonly authorizer: Authorizer;
+  readonly audit: AuditTrail;
   /** For listeners with SASL. */
   readonly authenticator: Authenticator;
   readonly replicas: ReplicaManager;

@@ -1,13 +1,14 @@
 /** Joins the messages of an API with the function that handles it: decode, handle, encode. */
 import type { Eventually } from "../../platform/base/synchronous-promise.js";
-import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../protocol/wire/supported-apis.js";
+import { messagesOf, type ApiName, type OwnApiName } from "../../protocol/wire/supported-apis.js";
 import { encodeResponse } from "../../protocol/wire/frame.js";
 import { Reader } from "../../protocol/wire/reader.js";
-import type { Infer, Input } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../protocol/wire/message-declaration-dsl.js";
 import { COORDINATOR_WAITS } from "./wait-for-coordinator-load.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 import type { HandlerResult, Reply } from "./reply.js";
+import { audited, type Handle } from "./audit/audited-api-table.js";
 
 /** A type-erased API handler. The result of `handle` must be passed to the same handler's `reply`. */
 export interface Handler {
@@ -21,17 +22,9 @@ export interface Handler {
   reply(result: HandlerResult<unknown>, context: RequestContext, correlationId: number): Reply;
 }
 
-type Handle<Request, Response> = (
-  services: BrokerServices,
-  request: Request,
-  context: RequestContext,
-) => Eventually<HandlerResult<Response>>;
-
-export function handler<Name extends ApiName | OwnApiName>(
-  api: Name,
-  handle: Handle<Infer<Messages<Name>["request"]>, Input<Messages<Name>["response"]>>,
-): Handler {
+export function handler<Name extends ApiName | OwnApiName>(api: Name, unaudited: Handle<Name>): Handler {
   const { request, response } = messagesOf(api);
+  const handle = audited(api, unaudited);
   const waitFor = COORDINATOR_WAITS[api];
   return {
     key: request.key,

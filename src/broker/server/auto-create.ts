@@ -5,11 +5,14 @@ import type { AdminResult } from "../../controller/coordination/admin-command-ty
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
 import type { BrokerSettings } from "./broker-settings-view.js";
+import { resultAt } from "./admin-handler-helpers.js";
 
 const DEADLINE_MS = 30_000;
 const PENDING_MAX = 1_000;
 /** The maximum number of remembered failures. */
 const LOGGED_MAX = 1_000;
+
+type OnResult = (topic: string, error: AdminResult["error"]) => void;
 
 export class AutoTopicCreation {
   readonly #pending = new Set<string>();
@@ -33,19 +36,20 @@ export class AutoTopicCreation {
     return !this.#rejected.has(name);
   }
 
-  create(names: readonly string[]): void {
+  create(names: readonly string[], onResult?: OnResult): void {
     if (names.length === 0 || !this.isEnabled) return;
     const fresh = [...new Set(names)]
       .filter((name) => !this.#pending.has(name))
       .slice(0, Math.max(0, PENDING_MAX - this.#pending.size));
     if (fresh.length === 0) return;
     for (const name of fresh) this.#pending.add(name);
-    this.world.own(this.#create(fresh), "creating topics on first use");
+    this.world.own(this.#create(fresh, onResult), "creating topics on first use");
   }
 
-  async #create(names: readonly string[]): Promise<void> {
+  async #create(names: readonly string[], onResult?: OnResult): Promise<void> {
     const topics = names.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] }));
     const reply = await this.coordination.admin({ kind: "create-topics", topics, validateOnly: false }, DEADLINE_MS);
+    names.forEach((name, i) => onResult?.(name, resultAt(reply, i).error));
     for (const result of reply.results) {
       this.#rejected.delete(result.name);
       if (result.error === "NONE" || result.error === "TOPIC_ALREADY_EXISTS") continue;

@@ -120,7 +120,7 @@ export class Lease implements ConnectionLease {
     const idle = this.pool.take(address);
     if (idle === null) return null;
     try {
-      return await idle.reuse(timeoutMs, withinMs);
+      return await idle.reuse(timeoutMs, withinMs, this.reach.softwareVersion);
     } catch (error) {
       idle.connection.close();
       // The broker has restarted, or the SASL session has expired.

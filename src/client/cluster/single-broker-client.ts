@@ -65,6 +65,8 @@ export interface ConnectOptions extends ClientReach {
   readonly user?: string;
   /** The client id, which brokers use in logs and for quotas. */
   readonly clientId?: string;
+  /** Replaces Kontiki's version in the handshake. */
+  readonly softwareVersion?: string | undefined;
   /** The source of pooled connections. By default, each client opens and closes its own connection. */
   readonly lease?: ConnectionLease;
   /** Formats connection faults as messages. Defaults to `faultText`. */
@@ -212,7 +214,7 @@ export class KafkaClient {
     const tls = security === undefined ? undefined : tlsOptionsFor(security, address.host);
     const options = {
       clientId,
-      software: { name: "kontiki-cli", version: VERSION, asksState: true },
+      software: { name: "kontiki-cli", version: reach.softwareVersion ?? VERSION, asksState: true },
       timeoutMs,
       ...(tls === undefined ? {} : { tls }),
       ...(security?.sasl == null ? {} : { login: security.sasl }),

@@ -115,9 +115,10 @@ export class BrokerClient {
    * afterwards.
    * @throws ConnectionLost, ProtocolError
    */
-  async reuse(timeoutMs: number, withinMs: number): Promise<BrokerClient> {
-    const greeting = await handshake(this.connection, this.options.software, withinMs);
-    const next = new BrokerClient(this.reach, { ...this.options, timeoutMs }, this.connection, greeting);
+  async reuse(timeoutMs: number, withinMs: number, version = this.options.software.version): Promise<BrokerClient> {
+    const software = { ...this.options.software, version };
+    const greeting = await handshake(this.connection, software, withinMs);
+    const next = new BrokerClient(this.reach, { ...this.options, software, timeoutMs }, this.connection, greeting);
     next.#renewAtMs = this.#renewAtMs;
     return next;
   }

@@ -17,7 +17,7 @@ export class Dialler {
 
   constructor(readonly world: ClientWorld) {}
 
-  reach({ own, tls }: ClusterAccess, sasl: SaslLogin | null): ConnectOptions {
+  reach({ own, tls, originProof }: ClusterAccess, sasl: SaslLogin | null): ConnectOptions {
     const { clock, network, random } = this.world;
     if (tls !== undefined && tls.authorities !== this.#material.authorities)
       this.#material = { own: null, authorities: tls.authorities, allowsPartialChains: tls.allowsPartialChains };
@@ -26,6 +26,7 @@ export class Dialler {
       random,
       network: own === undefined ? network : withShortcut(network, own),
       clientId: "kontiki-console",
+      softwareVersion: originProof,
       security: {
         file: "the node's configuration",
         tls: tls === undefined ? null : { ...tls, current: () => this.#material },

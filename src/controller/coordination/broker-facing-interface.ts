@@ -79,6 +79,8 @@ export interface Coordination {
   sessionToken(to: NodeId): string | null;
   /** Whether the token proves that the peer is broker `from` at that broker epoch. */
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean;
+  /** A signature that only nodes of this cluster can compute. Null if broker `by` is not registered. */
+  signature(by: NodeId, statement: string): string | null;
 
   /**
    * Reports replicas that lost data, so that the controller removes them from the ISR and ELR. The report is part of

@@ -10,7 +10,7 @@ import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
-import { sessionToken, TokenChecks } from "../metadata/inter-broker-auth-token.js";
+import { sessionToken, statementSignature, TokenChecks } from "../metadata/inter-broker-auth-token.js";
 import { Reminder } from "../../platform/world/repeating-warning.js";
 import { Signal } from "../../platform/world/condition-variable.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
@@ -222,6 +222,10 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
 
   sessionToken(to: NodeId): string | null {
     return sessionToken(this.image, this.config.nodeId, to);
+  }
+
+  signature(by: NodeId, statement: string): string | null {
+    return statementSignature(this.image, by, statement);
   }
 
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {

@@ -12,6 +12,12 @@ export function sessionToken(image: ClusterImage, from: NodeId, to: NodeId): str
   return broker === null ? null : signed(broker.secret, { from, brokerEpoch: broker.epoch, to });
 }
 
+/** Signs a statement of a broker. The prefix keeps a signature from being a valid session token. */
+export function statementSignature(image: ClusterImage, by: NodeId, statement: string): string | null {
+  const broker = image.broker(by);
+  return broker && createHmac("sha256", broker.secret).update(`kontiki-statement/1/${statement}`).digest("hex");
+}
+
 interface TokenClaim {
   readonly from: NodeId;
   readonly brokerEpoch: bigint;

@@ -14,6 +14,7 @@ import type { ClusterAccess } from "./worker-message-types.js";
 import { ApiThread } from "./worker-thread-manager.js";
 import { type ConsoleConfig, LISTENER } from "./config.js";
 import { serveConsole } from "./serve.js";
+import { consoleProof } from "../../broker/server/audit/console-origin-proof.js";
 
 type Broker = Pick<BrokerRole, "addresses" | "coordination">;
 
@@ -42,9 +43,10 @@ export async function serveNodeConsole(
     hasLogins: sasl !== null,
     names: ownNames(node, at),
     api: new ApiThread(settings, ({ level, fields, message }) => logger[level](fields, message)),
-    cluster() {
+    cluster(browser) {
       const running = broker();
-      return running === null ? null : access(running);
+      if (running === null) return null;
+      return { ...access(running), originProof: consoleProof(running.coordination, node.nodeId, browser) };
     },
   }).catch((error: unknown) => cannotListen(LISTENER, at, error));
   const host = isEverywhere(at.host) ? listener.advertised.host || node.machineName : at.host;

@@ -35,7 +35,7 @@ export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly tls: TlsIdentity | null;
   readonly api: Api;
   /** Called for each request of the API. Null while the node starts. */
-  readonly cluster: () => ClusterAccess | null;
+  readonly cluster: (browser: string) => ClusterAccess | null;
   /** The directory with the page's static files. Defaults to this build's dist/page. */
   readonly pageDirectory?: string;
 }
@@ -141,7 +141,7 @@ async function callApi(
       isConfidential: isConfidential(site, request),
       isLocal: isLocal(request),
       acceptsGzip: accepts(request, "gzip"),
-      cluster: site.cluster(),
+      cluster: site.cluster(browserAddress(site, request)),
     },
     gone,
   );

@@ -27,6 +27,8 @@ export interface ClusterAccess {
     readonly ciphers: string | null;
     readonly checksNames: boolean;
   };
+  /** The browser's address, signed by this node for the audit log. */
+  readonly originProof?: string | undefined;
   readonly hostRules?: HostRules;
 }
 

@@ -110,6 +110,17 @@ export type PartitionFacts =
     }
   | { readonly kind: "isr-grew"; readonly replica: number; readonly inSync: number }
   | { readonly kind: "replicas-changed"; readonly replicas: readonly number[] }
+  // Recorded by the broker that handled the request. Visible only with DESCRIBE on the cluster.
+  | {
+      readonly kind: "topic-changed";
+      readonly principal: string;
+      readonly host: string;
+      /** The browser's address, if the change was made in a node's console. */
+      readonly browser?: string;
+      readonly operation: string;
+      /** The names of the changed settings, if there are only a few. */
+      readonly settings: readonly string[];
+    }
   // Recorded by the leader.
   | {
       readonly kind: "replica-lagged";
@@ -203,6 +214,8 @@ export interface EventsView {
   readonly nowMs: number;
   /** Oldest first. */
   readonly events: readonly ClusterEvent[];
+  /** Between brokers, `topic-changed` events are sent here. Older brokers would relay `events` to any client. */
+  readonly changes?: readonly ClusterEvent[];
   /** Older events were omitted because of the limit. */
   readonly hasMore: boolean;
   /** False without DESCRIBE on the cluster, in which case node events are omitted. */

@@ -55,6 +55,8 @@ export const EVENTS = {
   "dead-letters-resumed": "Writes to a dead-letter topic have resumed after being blocked.",
   "unsupported-version":
     "The client `clientId` was disconnected, because the broker does not support its `version` of the API in `request`. Logged once per hour for each client address and API.",
+  audit: "`principal` requested an administrative change of `resource`, with the result in `outcome`.",
+  "audit-suppressed": "`count` repeated or excess audit events of one client were not logged in the last minute.",
   "access-denied": "A request was denied: its client is not authorized.",
   "access-denials-left-out":
     "Reports the number of additional requests that were denied within one second and not logged individually.",

@@ -1,6 +1,9 @@
 /** Structured log lines. Programs look for `event`; the text is for people. Fields never hold a secret. */
 import type { EventName } from "./log-event-names.js";
 
+/** A logger with this `log` field writes its info lines at every log level except "silent". */
+export const AUDIT_LOG = "audit";
+
 export interface Logger {
   debug(fields: LogFields, message: string): void;
   info(fields: LogFields, message: string): void;

@@ -58,6 +58,7 @@ interface PartitionRing {
 export class EventRing {
   readonly #ofNodes = new Map<string, NodeEntry[]>();
   readonly #ofPartitions = new Map<string, PartitionRing>();
+  readonly #latestOfTopics = new Map<string, PartitionEntry>();
   #order = 0;
 
   constructor(readonly clock: Pick<Clock, "wallMs">) {}
@@ -76,6 +77,15 @@ export class EventRing {
     const others = this.#ofNodes.get(facts.kind)?.filter((one) => Object.values(one.facts).join(" ") !== key) ?? [];
     this.#ofNodes.set(facts.kind, others.slice(1 - RING_LIMITS.latestEntries));
     this.note(facts);
+  }
+
+  /** Keeps one entry per topic, so that frequent changes of one topic cannot evict those of others. */
+  noteLatestOfTopic(topic: string, facts: PartitionFacts): void {
+    const [latest, atMs, order] = [this.#latestOfTopics, this.clock.wallMs(), this.#order++];
+    latest.delete(topic);
+    latest.set(topic, { atMs, order, batch: null, facts, topics: [topic], starts: [0], partitions: [WHOLE_TOPIC] });
+    const [oldest = topic] = latest.keys();
+    if (latest.size > RING_LIMITS.partitionEntries) latest.delete(oldest);
   }
 
   notePartition(
@@ -109,7 +119,10 @@ export class EventRing {
 
   /** Oldest first. */
   partitionEntries(): readonly PartitionEntry[] {
-    return [...this.#ofPartitions.values()].flatMap(({ entries }) => entries).sort(byOrder);
+    return [...this.#ofPartitions.values()]
+      .flatMap(({ entries }) => entries)
+      .concat([...this.#latestOfTopics.values()])
+      .sort(byOrder);
   }
 
   #ringOf(kind: string): PartitionRing {

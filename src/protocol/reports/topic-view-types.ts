@@ -52,6 +52,8 @@ export interface TopicView extends Live {
   readonly topic: TopicRow;
   /** Messages about records that were deleted in the last day before their retention had expired. */
   readonly notes: readonly string[];
+  /** Who last changed the topic. Null if no broker remembers, or without DESCRIBE on the cluster. */
+  readonly lastChange: { readonly atMs: number; readonly text: string } | null;
   readonly partitions: Paged<PartitionRow>;
   readonly traffic: Traffic | null;
   /** Explicitly configured settings come first. */

@@ -71,13 +71,16 @@ async function ownSettings(client: KafkaClient, topics: readonly string[]) {
 /** @param view null if the broker does not record events */
 export function eventsContent(view: EventsView | null): Content {
   if (view === null) throw new UserError("the broker runs an older build or Apache Kafka, and does not record events");
-  const events = view.events.map((event) => ({
-    at: new Date(event.atMs).toISOString(),
-    by: event.by,
-    kind: event.kind,
-    partitions: partitionsText(event),
-    text: eventText(event),
-  }));
+  // A bundle is shared with outsiders, so it omits who changed a topic.
+  const events = view.events
+    .filter(({ kind }) => kind !== "topic-changed")
+    .map((event) => ({
+      at: new Date(event.atMs).toISOString(),
+      by: event.by,
+      kind: event.kind,
+      partitions: partitionsText(event),
+      text: eventText(event),
+    }));
   const rows = events.map(({ at, by, partitions, text }) => [
     at,
     by,

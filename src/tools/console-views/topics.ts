@@ -15,7 +15,7 @@ import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import { UnknownTopic } from "../../client/cluster/errors.js";
+import { nullOnError, UnknownTopic } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { deletedEarlyNotesFor } from "../cluster/disk-pressure-deletions.js";
@@ -28,6 +28,8 @@ import { trafficOf } from "./activity/traffic.js";
 import { COSTS, type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
 import { groupLags } from "./group-lag.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
+import { describeEvents } from "../../client/admin/broker-diagnostics-and-unregister.js";
+import { eventText } from "../events/event-text.js";
 
 export const TOPIC_SORTS: { readonly [sort in TopicSort]: SortKey<TopicRow> } = {
   name: ({ name }) => name,
@@ -124,6 +126,7 @@ export async function topicView(
       traffic: trafficOf(visit, seen.answers, SPANS[span]),
       settings,
       groups: await readersOf(visit, name),
+      lastChange: await lastChangeOf(visit, name),
       may: {
         read: isAuthorized(rights, "read"),
         write: isAuthorized(rights, "write"),
@@ -153,6 +156,23 @@ async function settingsOf(client: KafkaClient, topic: string): Promise<readonly 
   });
   const rank = ({ source }: SettingRow) => (source === "topic" ? 0 : source === "default" ? 2 : 1);
   return rows.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+}
+
+/** No partition has this number, so a query for it returns only the events of the whole topic. */
+const NO_PARTITION = 2 ** 31 - 1;
+
+/** Call this last, because a broker without an event history closes the connection. */
+async function lastChangeOf(visit: ViewPoll, topic: string): Promise<TopicView["lastChange"]> {
+  const { client, memory, cluster } = visit;
+  if (client.broker.greeting.state === null) return null;
+  return await visit.cached(memory.lastChange, null, topic, async () => {
+    const view = await nullOnError(describeEvents(client, { topic, partition: NO_PARTITION, only: "partitions" }));
+    const last = view?.events.findLast(({ kind }) => kind === "topic-changed" || kind === "topic-deleted");
+    // A deletion belongs to an earlier topic with this name.
+    const isCurrent = last?.kind === "topic-changed" && last.operation !== "DeleteTopics";
+    const value = isCurrent ? { atMs: last.atMs, text: eventText(last) } : null;
+    return { value, costMs: cluster.brokers.length * COSTS.request };
+  });
 }
 
 async function readersOf(visit: ViewPoll, topic: string) {

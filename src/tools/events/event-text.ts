@@ -145,6 +145,12 @@ function ofPartitions(event: PartitionEvent): string {
       return "the topic was created";
     case "topic-deleted":
       return "the topic was deleted";
+    case "topic-changed": {
+      const { principal, host, browser, operation, settings } = event;
+      const origin = browser === undefined ? host : `${browser} in the console`;
+      const names = settings.length === 0 ? "" : `: ${settings.join(", ")}`;
+      return `${principal} changed the topic from ${origin} (${operation}${names})`;
+    }
     case "leader-elected":
       return elected(event);
     case "leader-lost": {

@@ -49,9 +49,10 @@ export function eventEntries(
     .filter((one) =>
       "topics" in one ? partitions.some((of) => concerns(one, of)) : brokers.has(one.node) || OF_CLUSTER.has(one.kind),
     );
+  const lastChange = relevant.findLast(({ kind }) => kind === "topic-changed");
   return relevant
     .filter((one, i) => !isNoise(one, relevant.slice(0, i), relevant.slice(i + 1)))
-    .slice(-EVENTS_MAX)
+    .filter((one, i, all) => i >= all.length - EVENTS_MAX || one === lastChange)
     .map((one) => {
       const where = names === undefined ? "" : partitionsText(one);
       return { atMs: one.atMs, event: one.kind, text: `${where === "" ? "" : `${where}: `}${eventText(one)}` };

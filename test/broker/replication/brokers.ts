@@ -78,6 +78,10 @@ class HandCoordination implements Coordination {
   sessionToken(to: NodeId): string | null {
     return sessionToken(this.image, this.id, to);
   }
+  signature(): null {
+    return null;
+  }
+
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
     return new TokenChecks().check(this.image, { from, brokerEpoch, to: this.id }, token);
   }

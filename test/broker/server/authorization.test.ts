@@ -15,7 +15,7 @@ import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { joined } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import type { FetchItem, ProduceItem } from "../../../src/broker/replication/request-types.js";
-import { requestContext } from "./request-context.js";
+import { NO_AUDIT, requestContext } from "./request-context.js";
 
 const T = uuid("topic0000000000000000w");
 const OTHER = uuid("other0000000000000000w");
@@ -154,6 +154,7 @@ function servicesOf(reached: string[]): BrokerServices {
       describeDirectories: () => Promise.resolve([]),
     },
     groups: {
+      peekOffsets: () => [],
       whenLoaded: () => null,
       find: () => ({ error: "COORDINATOR_NOT_AVAILABLE", message: "" }),
       consumerHeartbeat: (group: string) => {
@@ -210,6 +211,7 @@ function servicesOf(reached: string[]): BrokerServices {
     },
     producerIds: { next: () => Promise.resolve({ ok: true, id: 1n }) },
     quotas: noQuotas({ nowMs: () => 0 }),
+    audit: NO_AUDIT,
     autoCreation: {
       isEnabled: true,
       isExpected: () => false,

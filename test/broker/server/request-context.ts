@@ -8,6 +8,9 @@ import {
 
 const nothing = () => undefined;
 
+/** For tests of handlers without a broker. */
+export const NO_AUDIT = { callerOf: nothing, record: nothing, autoCreation: () => nothing };
+
 const PLAIN: ConnectionContext = {
   listener: "PLAINTEXT",
   number: 1,

@@ -15,6 +15,7 @@ import { withClient } from "../../broker/server/client.js";
 import { until } from "../../e2e/cluster.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";
 import { MemoryController } from "./memory-controller.js";
+import { NO_AUDIT } from "../../broker/server/request-context.js";
 
 let making: HostMaking;
 const brokers: BrokerRole[] = [];
@@ -85,7 +86,7 @@ test("requests about a quorum are not advertised, and are rejected", async () =>
   const keys = [DescribeQuorumRequest, AddRaftVoterRequest, RemoveRaftVoterRequest].map(({ key }) => key);
   expect(await withClient(port, (client) => Promise.resolve(keys.filter((key) => client.has(key))))).toEqual([]);
 
-  const services = { coordination: { quorum: null } } as BrokerServices;
+  const services = { coordination: { quorum: null }, audit: NO_AUDIT } as unknown as BrokerServices;
   const voter = { clusterId: null, voterId: 4, voterDirectoryId: "AAAAAAAAAAAAAAAAAAAAAQ" as never };
   const asked = [
     DescribeQuorumRequest.encode({ topics: [] }, 0),

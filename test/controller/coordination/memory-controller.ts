@@ -205,6 +205,10 @@ class MemoryCoordination implements Coordination {
     return sessionToken(this.image, this.id, to);
   }
 
+  signature(): null {
+    return null;
+  }
+
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
     return new TokenChecks().check(this.image, { from, brokerEpoch, to: this.id }, token);
   }

@@ -6,7 +6,7 @@ import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
 import type { SchemaParser } from "../parsing/caching-parser-thread-client.js";
 import type { PendingCall } from "../pending-request-queue.js";
 import { rejectCall } from "../errors.js";
-import type { RegistryAction, Rights } from "../registry-interfaces.js";
+import type { CallAudit, RegistryAction, Rights } from "../registry-interfaces.js";
 import { type JsonObject, parseObject } from "../state/schema-content-and-hash.js";
 import type { RegistryRecord } from "../state/records.js";
 import type { RegistryState, Version } from "../state/in-memory-registry.js";
@@ -23,6 +23,7 @@ export interface ApiRequest extends PendingCall {
   readonly idFloor: number;
   readonly parser: SchemaParser;
   readonly may: Rights;
+  readonly audit: CallAudit;
   readonly slices: Slices;
   /** Runs one listing of all subjects at a time. */
   readonly list: (work: () => Promise<RegistryResponse>) => Promise<RegistryResponse>;

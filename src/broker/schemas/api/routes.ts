@@ -10,13 +10,19 @@ import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from
 import { checkParameters } from "./unsupported.js";
 
 type Handler = (request: ApiRequest, ...parameters: string[]) => RouteResult;
-type Methods = { readonly [method: string]: Handler };
+/** Every method except GET states its operation in the audit log, or null if it changes nothing. */
+type Classified = readonly [handler: Handler, operation: string | null];
+type Methods = { readonly GET?: Handler } & { readonly [method in "POST" | "PUT" | "DELETE"]?: Classified };
 
-const CONFIG: Methods = { GET: getConfig, PUT: putConfig, DELETE: deleteConfig };
-const MODE: Methods = { GET: getMode, PUT: putMode, DELETE: deleteMode };
+const CONFIG: Methods = {
+  GET: getConfig,
+  PUT: [putConfig, "UpdateSchemaConfig"],
+  DELETE: [deleteConfig, "DeleteSchemaConfig"],
+};
+const MODE: Methods = { GET: getMode, PUT: [putMode, "UpdateSchemaMode"], DELETE: [deleteMode, "DeleteSchemaMode"] };
 
-const PATHS: { readonly [path: string]: Methods } = {
-  "": { GET: () => ok({}), POST: () => ok({}) },
+export const PATHS: { readonly [path: string]: Methods } = {
+  "": { GET: () => ok({}), POST: [() => ok({}), null] },
   contexts: { GET: () => ok(["."]) },
   schemas: { GET: reads.listSchemas },
   "schemas/types": { GET: () => ok(SCHEMA_TYPES) },
@@ -27,14 +33,14 @@ const PATHS: { readonly [path: string]: Methods } = {
   "schemas/guids/:guid": { GET: reads.getByGuid },
   "schemas/guids/:guid/ids": { GET: reads.listIdsOfGuid },
   subjects: { GET: reads.listSubjects },
-  "subjects/:subject": { POST: lookUp, DELETE: deleteSubject },
+  "subjects/:subject": { POST: [lookUp, null], DELETE: [deleteSubject, "DeleteSubject"] },
   "subjects/:subject/metadata": { GET: reads.getByMetadata },
-  "subjects/:subject/versions": { GET: reads.listVersions, POST: register },
-  "subjects/:subject/versions/:version": { GET: reads.getVersion, DELETE: deleteVersion },
+  "subjects/:subject/versions": { GET: reads.listVersions, POST: [register, "RegisterSchema"] },
+  "subjects/:subject/versions/:version": { GET: reads.getVersion, DELETE: [deleteVersion, "DeleteSchemaVersion"] },
   "subjects/:subject/versions/:version/schema": { GET: reads.getVersionText },
   "subjects/:subject/versions/:version/referencedby": { GET: reads.listReferrers },
-  "compatibility/subjects/:subject/versions": { POST: checkCompatibility },
-  "compatibility/subjects/:subject/versions/:version": { POST: checkCompatibility },
+  "compatibility/subjects/:subject/versions": { POST: [checkCompatibility, null] },
+  "compatibility/subjects/:subject/versions/:version": { POST: [checkCompatibility, null] },
   config: CONFIG,
   "config/:subject": CONFIG,
   mode: MODE,
@@ -56,14 +62,16 @@ export function route(request: ApiRequest, method: string, path: string): RouteR
   // Confluent's clients probe optional routes, and continue only if the error has this format.
   if (found === undefined) rejectCall("noRoute", "HTTP 404 Not Found");
   const name = method === "HEAD" ? "GET" : method;
-  const handler = Object.hasOwn(found.methods, name) ? found.methods[name] : undefined;
-  if (handler === undefined) rejectCall("wrongMethod", "HTTP 405 Method Not Allowed");
+  const entry = Object.hasOwn(found.methods, name) ? found.methods[name as keyof Methods] : undefined;
+  if (entry === undefined) rejectCall("wrongMethod", "HTTP 405 Method Not Allowed");
   checkParameters(request.query);
   const parameters = found.parts.flatMap((part, i) => {
     if (!part.startsWith(":")) return [];
     const value = decoded(given[i] ?? "");
     return [part === ":subject" ? plainSubject(value) : value];
   });
+  const [handler, operation] = typeof entry === "function" ? [entry, null] : entry;
+  if (operation !== null) request.audit.route = { operation, subject: parameters[0] ?? null };
   return handler(request, ...parameters);
 }
 

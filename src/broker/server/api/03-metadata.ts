@@ -71,7 +71,7 @@ function namedTopics(services: BrokerServices, request: MetadataRequest, context
     }));
   const missing: string[] = [];
   const topics = requested.map((one) => namedTopic(services, one, request, context, missing));
-  services.autoCreation.create(missing);
+  if (missing.length > 0) services.autoCreation.create(missing, services.audit.autoCreation(context));
   return topics;
 }
 
@@ -102,8 +102,10 @@ function namedTopic(
   if (topic !== null) return describe(image, topic, request, context);
 
   const isCreated = request.allowAutoTopicCreation && services.autoCreation.isEnabled;
-  if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name))
+  if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name)) {
+    services.audit.autoCreation(context)(name, "TOPIC_AUTHORIZATION_FAILED");
     return reject("TOPIC_AUTHORIZATION_FAILED");
+  }
   const isWanted = isCreated && isAutoCreated(name);
   if (isWanted) missing.push(name);
   const absent = isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION";

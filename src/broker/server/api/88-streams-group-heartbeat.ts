@@ -74,13 +74,18 @@ function createMissing(services: BrokerServices, context: RequestContext, topics
   const denied = context.could("create", "cluster")
     ? []
     : names.filter((name) => !context.may("create", "topic", name));
+  const audit = services.audit.autoCreation(context);
+  for (const name of denied) audit(name, "TOPIC_AUTHORIZATION_FAILED");
   if (denied.length > 0) return `The client is not authorized to create ${listed(denied)}.`;
   const { internalTopics } = services.groups.streams;
   const paid = chargePartitions(services.quotas, context, internalTopics.due(topics), {
     strictSince: 0,
     partitions: (topic) => topic.partitions,
   });
-  internalTopics.create(paid.within, (errors) => paid.settle(errors));
+  internalTopics.create(paid.within, (errors) => {
+    paid.settle(errors);
+    paid.within.forEach(({ name }, i) => audit(name, errors[i] ?? "UNKNOWN_SERVER_ERROR"));
+  });
   if (paid.beyond.length > 0) return "Topic creation is throttled by the client's controller_mutation_rate quota.";
   const failures = internalTopics.failures(topics);
   return failures.length === 0 ? null : `Topic creation failed: ${listed(failures)}.`;

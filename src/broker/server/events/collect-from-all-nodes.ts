@@ -94,10 +94,10 @@ export class ClusterEvents {
     const response = await this.parts.links.ask(id, "events", { ...question, keepsFrame: true }, RESPONSE_TIMEOUT_MS);
     const view = response?.errorCode === 0 ? viewIn(response.json) : null;
     if (view === null) return null;
-    const { by, events, hasMore, sources } = view;
+    const { by, events, changes, hasMore, sources } = view;
     const state = sources[0]?.state; // missing if the peer did not recognize this node as a broker
     if (by !== id || state === undefined) return null;
-    return { noted: events.map((event) => ({ event, batch: null })), hasMore, state };
+    return { noted: events.concat(changes ?? []).map((event) => ({ event, batch: null })), hasMore, state };
   }
 
   async #askController(controller: ControllerAddress, query: EventQuery): Promise<NodeResponse | null> {

@@ -40,7 +40,8 @@ export const describeEvents = handler("DescribeEvents", async ({ events, nodeId,
   const view: EventsView = {
     by: nodeId,
     nowMs,
-    events: withDiskTimes(visible, sources, nowMs),
+    events: withDiskTimes(ownOnly ? visible.filter((one) => !isChange(one)) : visible, sources, nowMs),
+    ...(ownOnly && { changes: visible.filter(isChange) }),
     hasMore: merged.hasMore,
     seesNodes,
     sources,
@@ -48,8 +49,11 @@ export const describeEvents = handler("DescribeEvents", async ({ events, nodeId,
   return { body: { json: Buffer.from(JSON.stringify(view)) } };
 });
 
+const isChange = ({ kind }: ClusterEvent) => kind === "topic-changed";
+
 function visiblePart(event: ClusterEvent, context: RequestContext, seesNodes: boolean): readonly ClusterEvent[] {
   if (!("topics" in event)) return seesNodes ? [event] : [];
+  if (isChange(event) && !seesNodes) return []; // it names a user and an address
   const topics = event.topics.filter(({ topic }) => context.could("describe", "topic", topic));
   return topics.length === 0 ? [] : [{ ...event, topics, unlisted: seesNodes ? event.unlisted : 0 }];
 }

@@ -112,6 +112,7 @@ function listedOf(
 function nodesOf(facts: PartitionFacts, by: number): readonly (number | null)[] {
   switch (facts.kind) {
     case "topic-created":
+    case "topic-changed":
     case "topic-deleted":
       return [];
     case "leader-elected":

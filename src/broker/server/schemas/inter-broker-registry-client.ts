@@ -42,11 +42,15 @@ export class PeerRegistry {
     readonly parts: PeerRegistryParts,
   ) {}
 
-  async forward(to: NodeId, { method, target, body }: RegistryCall, { principal, host }: Caller): Promise<Attempt> {
+  async forward(to: NodeId, { method, target, body }: RegistryCall, caller: Caller): Promise<Attempt> {
+    const { principal, host, clientId = "", browser = "" } = caller;
     const { links } = this.parts;
     const purpose = purposeOf({ method, target });
     const { type: principalType, name: principalName, formerName = null } = principal;
-    const forwarded = [{ principalType, principalName, formerName, host }];
+    const forwarded = [
+      { principalType, principalName, formerName, host },
+      { principalType: "Client", principalName: clientId, host: browser },
+    ];
     const value = { method, target, body: Buffer.from(body), forwarded };
     const question = { ...messagesOf("CallRegistry"), version: 0, value, keepsFrame: true };
     const response = await links.ask(to, purpose, question, FORWARD_MS);

@@ -13,15 +13,15 @@ import { REGISTRY_LIMITS } from "../../schemas/limits.js";
 import { isRegistryOn } from "../api-versions-extra-fields.js";
 import { handler } from "../api-handler-wrapper.js";
 
-export const callRegistry = handler("CallRegistry", async ({ peers, schemas, settings }, request, context) => {
+export const callRegistry = handler("CallRegistry", async ({ audit, peers, schemas, settings }, request, context) => {
   const { connection } = context;
   const rejection = oversized(request.body.length);
   if (rejection !== null) return responded(rejection);
   const call = { method: request.method, target: request.target, body: asBuffer(request.body).toString() };
-  const [forwarded] = request.forwarded;
+  const [forwarded, client] = request.forwarded;
   if (forwarded === undefined) {
     if (!isRegistryOn(settings)) return { body: { isOff: true } };
-    return responded(await schemas.call(call, { principal: connection.principal, host: connection.remoteHost }));
+    return responded(await schemas.call(call, audit.callerOf(context)));
   }
   if (peers.linkState(connection) !== "peer") {
     const message = "Only a broker of this cluster can forward a request on behalf of another user.";
@@ -31,7 +31,8 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
   const { principalType: type, principalName: name, formerName, host } = forwarded;
   const named = formerName === null ? { type, name } : { type, name, formerName };
   const principal = type === NODE.type ? NODE : named; // the authorizer compares `NODE` by object identity
-  const attempt = await schemas.handleLocally(call, { principal, host });
+  const browser = client?.host === "" ? undefined : client?.host;
+  const attempt = await schemas.handleLocally(call, { principal, host, clientId: client?.principalName, browser });
   if ("status" in attempt) return responded(attempt);
   const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
   return { body: errorFields({ error, message: attempt.why }) };

@@ -4,7 +4,7 @@ import { MoveTopic } from "../changes/move-replicas.js";
 import { AddPartitions, DeleteTopic, EmptyTopic } from "../changes/topic-edit-dialogs.js";
 import { TrafficCharts } from "../cluster/traffic.js";
 import { GroupTable } from "../groups/group-table.js";
-import { bytes, count, plural } from "../kit/format.js";
+import { ago, bytes, count, plural } from "../kit/format.js";
 import { useList } from "../kit/list-filter-controls.js";
 import { Card, Empty, Loaded, Notice, Page, Tabs } from "../kit/components.js";
 import { href, topicHref, useParam } from "../kit/route.js";
@@ -49,6 +49,11 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
               ))}
               {data.topic.unhealthy > 0 ? [partitions, traffic] : [traffic, partitions]}
               <Readers {...data} />
+              {data.lastChange && (
+                <Card title="Last change" note={ago(data.atMs - data.lastChange.atMs)}>
+                  <p>{data.lastChange.text}</p>
+                </Card>
+              )}
             </>
           );
         }}

@@ -5,7 +5,7 @@
 import { isatty } from "node:tty";
 import type pino from "pino";
 import { isError } from "../../base/cross-realm-type-checks.js";
-import type { LogFields, Logger } from "../../world/logger.js";
+import { AUDIT_LOG, type LogFields, type Logger } from "../../world/logger.js";
 import type { HostLifetime } from "../process/async-halt-guard.js";
 import { logFormat } from "./log-format-setting.js";
 import { LogPipe } from "./non-blocking-log-writer.js";
@@ -14,8 +14,13 @@ import { setTimeout } from "../real-timers.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
-/** Events shown for a standalone node. `kontiki dev` prints its own lines for them. */
-const OF_ONE_NODE = { "node-ready": "ready", "node-stopping": "stopping" } as const;
+/** Events shown for a standalone node. `kontiki dev` prints its own lines instead. */
+const OF_ONE_NODE = {
+  "node-ready": "ready",
+  "node-stopping": "stopping",
+  audit: "audit",
+  "audit-suppressed": "audit suppressed",
+} as const;
 
 /** Returns a writer that converts JSON log lines to text. */
 export function humanReadable(print: (text: string) => void): (line: string) => void {
@@ -86,7 +91,7 @@ function loggerOf(inner: pino.Logger, life: HostLifetime | null): Logger {
     logsDebug: inner.isLevelEnabled("debug"),
     with(fields) {
       life?.check();
-      return loggerOf(inner.child(fields), life);
+      return loggerOf(fields["log"] === AUDIT_LOG ? inner.child(fields, { level: "info" }) : inner.child(fields), life);
     },
   };
 }

@@ -83,7 +83,7 @@ export class NodeEvents {
     const serious = fields["level"] === "error" || fields["level"] === "warn";
     if (words === undefined && !serious) return;
     const head = `${speaker}: ${words ?? message}`;
-    const isAudit = fields["log"] === "access"; // denied requests are not summarized: their number is already limited
+    const isAudit = fields["log"] === "access" || fields["log"] === "audit"; // never summarized: these have own limits
     if (!isAudit && ("partition" in fields || "log" in fields) && this.#isMore(head)) return;
     const about =
       words !== undefined && (fields["node"] !== node || ABOUT_A_VOTER.has(fields["event"]))

@@ -11,6 +11,7 @@ export const CallRegistryRequest = request(CALL_REGISTRY, {
   method: string(),
   target: string(), // path and query, percent-encoded
   body: bytes(), // UTF-8
+  // A second entry, which older brokers ignore, has the client id as its name and the console's browser as its host.
   forwarded: array(struct({ // the original caller, if a broker forwards to the registry leader; otherwise empty
     principalType: string(),
     principalName: string(),

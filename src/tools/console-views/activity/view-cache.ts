@@ -8,6 +8,7 @@ import type { Assessment, DiskFindings, SettingFindings } from "../../cluster/di
 import type { Layout } from "../../cluster/partition-layout.js";
 import { LagSamples } from "../group-lag-history.js";
 import { CostCache } from "./load-cost-cache.js";
+import type { TopicView } from "../../../protocol/reports/topic-view-types.js";
 
 /** The health of all partitions. */
 export interface Census {
@@ -48,6 +49,7 @@ export class ViewCache {
   readonly lags = new CostCache<readonly GroupLag[]>();
   /** The cause of lag for the groups with the highest lag, by group. */
   readonly reasons = new CostCache<ReadonlyMap<string, LagReason>>({ minMs: 10_000 });
+  readonly lastChange = new CostCache<TopicView["lastChange"]>({ minMs: 10_000 });
   readonly lagSamples = new LagSamples();
   census: { readonly key: string; readonly value: Census } | null = null;
   /** By broker id, the time until which the broker is assumed not to support DescribeActivity. */

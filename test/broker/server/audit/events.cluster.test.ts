@@ -1,0 +1,237 @@
+/** The audit events of real requests to a cluster with authentication, ACLs and a schema registry. */
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
+import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { AnyApi } from "../../../../src/broker/server/audit/rule-types.js";
+import type { Input } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import { messagesOf, type Messages } from "../../../../src/protocol/wire/supported-apis.js";
+import { startTestCluster } from "../../../../src/testing/kit/test-cluster.js";
+import type { TestCluster } from "../../../../src/testing/kit/types.js";
+import { explainPartition } from "../../../../src/tools/explain/explain.js";
+import { clientWorld } from "../client.js";
+
+const CANARY = "canary-canary-canary-canary-1234";
+const world = clientWorld();
+const lines: string[] = [];
+let seen = 0;
+let cluster: TestCluster;
+let root: KafkaClient;
+let reader: KafkaClient;
+
+function connect(user: string, node = 1, softwareVersion = "1"): Promise<KafkaClient> {
+  const [host = "", port] = (cluster.bootstrap[node - 1] ?? "").split(":");
+  const security = { file: "test", tls: null, sasl: { mechanism: "PLAIN", user, password: CANARY } } as const;
+  return KafkaClient.connect(
+    { ...world, security, clientId: "app", softwareVersion },
+    [{ host, port: Number(port) }],
+    10_000,
+  );
+}
+
+function ask<Api extends AnyApi>(api: Api, value: Input<Messages<Api>["request"]>, client = root) {
+  const { request, response } = messagesOf(api);
+  return client.ask(request, response, value);
+}
+
+/** The events since the last call. */
+const logged = () => lines.slice(seen, (seen = lines.length)).map((line) => JSON.parse(line) as object);
+const settings = (value: string) => ({
+  resources: [{ resourceType: 2, resourceName: "orders", configs: [{ name: "retention.ms", value }] }],
+});
+const acl = { host: "*", operation: 8, permissionType: 3, resourcePatternType: 3, resourceType: 2 };
+
+beforeAll(async () => {
+  cluster = await startTestCluster({
+    nodes: 3,
+    schemas: true,
+    users: { root: CANARY, reader: CANARY },
+    topics: { orders: { partitions: 1 } },
+    settings: {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "super.users": "User:root",
+      "auto.create.topics.enable": "true",
+    },
+    log: (line) => void (line.includes('"event":"audit"') && lines.push(line)),
+  });
+  [root, reader] = [await connect("root"), await connect("reader")];
+  await ask("CreateAcls", { creations: [{ ...acl, principal: "User:reader", resourceName: "orders" }] });
+  logged();
+});
+afterEach(() => void logged());
+afterAll(async () => {
+  world.halt("done");
+  await cluster.close();
+});
+
+test("a changed setting is logged with its user and both values, and a validation is not", async () => {
+  await ask("IncrementalAlterConfigs", { ...settings("1"), validateOnly: true });
+  await ask("IncrementalAlterConfigs", settings("60000"));
+  await ask("IncrementalAlterConfigs", settings("2"), reader);
+  await ask("AlterConfigs", { resources: [{ resourceType: 2, resourceName: "orders", configs: [] }] });
+  expect(logged()).toMatchObject([
+    {
+      outcome: "applied",
+      principal: "User:root",
+      client: "app",
+      resource: "topic:orders",
+      old: { "retention.ms": null },
+    },
+    { outcome: "denied", principal: "User:reader", new: { "retention.ms": "2" } },
+    { operation: "AlterConfigs", old: { "retention.ms": "60000" }, new: { "retention.ms": null } },
+  ]);
+});
+
+test("any broker explains who changed a topic, but only with DESCRIBE on the cluster", async () => {
+  await ask("IncrementalAlterConfigs", settings("70000"));
+  const { timeline } = await explainPartition(await connect("root", 2), { topic: "orders", partition: 0 });
+  expect(JSON.stringify(timeline)).toMatch(/User:root changed the topic from .*Configs: retention.ms/);
+  for (const node of [1, 2])
+    expect(JSON.stringify(await describeEvents(await connect("reader", node)))).not.toContain("User:root");
+  // An older broker relays `events` without knowing who may see the new kind.
+  const { json } = await ask("DescribeEvents", { ownOnly: true });
+  expect(JSON.stringify((JSON.parse(Buffer.from(json).toString()) as { events: unknown }).events)).not.toContain(
+    "User:root",
+  );
+});
+
+test("an automatic creation and a deletion by id name the topic", async () => {
+  const topicId = await vi.waitUntil(async () => {
+    const [topic] = (await ask("Metadata", { topics: [{ name: "auto" }], allowAutoTopicCreation: true })).topics;
+    return topic?.errorCode === 0 && topic.topicId;
+  }, 10_000);
+  for (const client of [reader, root])
+    await ask("DeleteTopics", { topics: [{ name: null, topicId }], timeoutMs: 10_000 }, client);
+  expect(logged()).toMatchObject([
+    { operation: "AutoCreateTopic", resource: "topic:auto", principal: "User:root" },
+    { outcome: "denied", resource: "topic:auto" },
+    { outcome: "applied", resource: "topic:auto", old: { id: topicId } },
+  ]);
+});
+
+test("a deletion by filter logs each ACL", async () => {
+  await ask("CreateAcls", {
+    creations: ["a", "b"].map((resourceName) => ({ ...acl, principal: "User:x", resourceName })),
+  });
+  const any = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
+  await ask("DeleteAcls", {
+    filters: [{ ...any, resourceNameFilter: null, hostFilter: null, principalFilter: "User:x" }],
+  });
+  const rule = { principal: "User:x", operation: "describe" };
+  expect(logged()).toMatchObject(
+    ["new", "old"].flatMap((side) => ["a", "b"].map((name) => ({ resource: `acl:topic:${name}`, [side]: rule }))),
+  );
+});
+
+test("offset resets are logged, but not the progress of a consumer with manual assignment", async () => {
+  const node = await vi.waitUntil(async () => {
+    const [found] = (await ask("FindCoordinator", { coordinatorKeys: ["g"] })).coordinators;
+    return found?.errorCode === 0 && found.nodeId;
+  }, 10_000);
+  const { topics: known } = await ask("Metadata", { topics: [{ name: "orders" }] });
+  for (const offsets of [[1n, 2n, 3n, 3n, 0n], [9n]]) {
+    const client = await connect("root", node);
+    for (const committedOffset of offsets) {
+      const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: CANARY }];
+      const topics = known.map(({ topicId }) => ({ name: "orders", topicId, partitions }));
+      await ask("OffsetCommit", { groupId: "g", generationIdOrMemberEpoch: -1, topics }, client);
+    }
+  }
+  expect(logged()).toMatchObject(
+    [
+      [null, "1"],
+      ["3", "0"],
+      ["0", "9"],
+    ].map(([from, to]) => ({
+      outcome: "applied",
+      resource: "group:g",
+      old: { "orders-0": from },
+      new: { "orders-0": to },
+    })),
+  );
+});
+
+test("each remaining kind of denied change is logged once", async () => {
+  const [name, groupId, partitions] = ["orders", "g", [{ partitionIndex: 0 }]];
+  const expected: object[] = [];
+  const deny = async <Api extends AnyApi>(operation: Api, resource: string, value: Input<Messages<Api>["request"]>) => {
+    const { request, response } = messagesOf(operation);
+    await (reader.speaks(request) ? reader.ask(request, response, value) : reader.askOwn(request, response, value));
+    expected.push({ operation, resource, outcome: "denied" });
+  };
+  await deny("CreateTopics", "topic:orders", { topics: [{ name }] });
+  await deny("CreatePartitions", "topic:orders", { topics: [{ name, count: 2 }] });
+  await deny("DeleteRecords", "topic:orders", { topics: [{ name, partitions }] });
+  await deny("AlterPartitionReassignments", "topic:orders", { topics: [{ name, partitions }] });
+  await deny("AlterReplicaLogDirs", "topic:orders", { dirs: [{ topics: [{ name, partitions: [0] }] }] });
+  await deny("ElectLeaders", "cluster:kafka-cluster", { topicPartitions: null });
+  await deny("WriteTxnMarkers", "producer:0", { markers: [{ topics: [{ name, partitionIndexes: [0] }] }] });
+  await deny("GiveUpPartition", "topic:orders", { topic: name, partitionEpoch: 0 });
+  await deny("OffsetDelete", "group:g", { groupId, topics: [{ name, partitions }] });
+  await deny("DeleteGroups", "group:g", { groupsNames: [groupId] });
+  await deny("LeaveGroup", "group:g", { groupId, members: [{ groupInstanceId: "i" }] });
+  await deny("AlterShareGroupOffsets", "group:g", { groupId, topics: [{ topicName: name, partitions }] });
+  await deny("DeleteShareGroupOffsets", "group:g", { groupId, topics: [{ topicName: name }] });
+  await deny("DismissGivenUp", "group:g", { groupId, partitions: [{ topic: name }] });
+  await deny("AlterClientQuotas", "quota:user=u", { entries: [{ entity: [{ entityType: "user", entityName: "u" }] }] });
+  await deny("ImportCredentials", "user:u", { credentials: [{ user: "u", credential: CANARY }] });
+  await deny("ExportCredentials", "user:*", {});
+  await deny("UnregisterBroker", "broker:9", { brokerId: 9 });
+  await deny("AddRaftVoter", "voter:9", { voterId: 9 });
+  await deny("RemoveRaftVoter", "voter:9", { voterId: 9 });
+  await deny("ReplaceLogDir", "log-dir:d", { path: "d" });
+  expect(logged()).toMatchObject(expected);
+});
+
+test("a registry change is logged once with its original client, through any broker", async () => {
+  await ask("IncrementalAlterConfigs", settings("80000"));
+  const [{ host }] = logged() as [{ host: string }];
+  const { request, response } = messagesOf("CallRegistry");
+  const call = (client: KafkaClient, method: string, target: string, body: object) =>
+    client.askOwn(request, response, { method, target, body: Buffer.from(JSON.stringify(body)) });
+  const schema = JSON.stringify({ type: "record", name: "R", doc: CANARY, fields: [] });
+  for (const node of [1, 2, 3]) {
+    const client = await connect("root", node);
+    for (const user of [client, client, reader]) await call(user, "POST", `/subjects/s${node}/versions`, { schema });
+    await call(client, "PUT", `/config/s${node}`, { compatibility: "FULL" });
+    await call(client, "POST", `/subjects/s${node}/versions`, { schema: CANARY });
+    expect(logged()).toMatchObject([
+      { outcome: "applied", host, client: "app", resource: `subject:s${node}`, new: { "version 1": "id 1" } },
+      { outcome: "denied", host, principal: "User:reader" },
+      { operation: "UpdateSchemaConfig", old: { compatibilityLevel: null }, new: { compatibilityLevel: "FULL" } },
+      { outcome: "failed", error: "42201" },
+    ]);
+  }
+});
+
+test("a browser address without a node's signature is ignored", async () => {
+  await ask(
+    "IncrementalAlterConfigs",
+    settings("90000"),
+    await connect("root", 1, `console.1.192.0.2.1.${"0".repeat(64)}`),
+  );
+  expect(logged().map((event) => "browser" in event)).toEqual([false]);
+});
+
+test("no event contains a secret", async () => {
+  const names = ["ssl.key.password", "listener.name.x.plain.sasl.jaas.config", "plugin.token", "log.retention.ms"];
+  const configs = [
+    ...names.map((name) => ({ name, value: CANARY })),
+    { name: "sasl.oauthbearer.jwks.endpoint.url", value: `https://u:${CANARY}@localhost` },
+  ];
+  for (const one of configs)
+    await ask("IncrementalAlterConfigs", { resources: [{ resourceType: 4, resourceName: "1", configs: [one] }] });
+  await ask("CreateTopics", { topics: [{ name: "t", numPartitions: 1, replicationFactor: 1, configs }] });
+  const bytes = Buffer.from(CANARY);
+  await ask("AlterUserScramCredentials", {
+    upsertions: [{ name: "u", mechanism: 1, iterations: 4096, salt: bytes, saltedPassword: bytes }],
+  });
+  await ask("AlterUserScramCredentials", { deletions: [{ name: "u", mechanism: 1 }] });
+  expect(logged()).toMatchObject([
+    ...configs.map(({ name }) => ({ new: { [name]: "[hidden]" } })),
+    { outcome: "failed" },
+    { outcome: "applied", resource: "user:u", new: { "SCRAM-SHA-256": "[hidden]" } },
+    { old: { "SCRAM-SHA-256": "[hidden]" }, new: { "SCRAM-SHA-256": null } },
+  ]);
+  for (const secret of [CANARY, bytes.toString("base64"), bytes.join(), "stored_key"])
+    expect(lines.join()).not.toContain(secret);
+});
