@@ -76,7 +76,7 @@ import {
 } from "../../../src/protocol/wire/messages/92-delete-share-group-offsets.js";
 import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
 import { expectKnownErrors } from "../server/error-table.js";
-import { requestContext } from "../server/request-context.js";
+import { NO_AUDIT, requestContext } from "../server/request-context.js";
 
 export interface Asking {
   readonly version: number;
@@ -139,7 +139,7 @@ export class GroupApi {
   #api<Q, QIn, R, In>(handler: Handler, request: Message<Q, QIn>, _response: Message<R, In>) {
     return async (body: QIn, asking: Asking): Promise<In> => {
       const bytes = request.toBytes(body, asking.version);
-      const services = this.services() as BrokerServices; // group APIs use no more of it
+      const services = { ...this.services(), audit: NO_AUDIT } as unknown as BrokerServices; // all that they use
       const context = this.#context(asking);
       const answer = await handler.handle(services, bytes, context);
       bytes.fill(0xee); // a request's bytes are lent

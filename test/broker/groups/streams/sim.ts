@@ -18,7 +18,7 @@ import {
 } from "../../../../src/protocol/wire/messages/89-streams-group-describe.js";
 import type { Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
 import { expectKnownErrors } from "../../server/error-table.js";
-import { requestContext } from "../../server/request-context.js";
+import { NO_AUDIT, requestContext } from "../../server/request-context.js";
 import { GroupSim, named } from "../sim.js";
 
 export type Said = Parameters<typeof StreamsGroupHeartbeatRequest.toBytes>[0];
@@ -98,7 +98,11 @@ export class StreamsSim extends GroupSim {
     connection: number,
   ): Promise<R> {
     const bytes = request.toBytes(body, 0);
-    const services = { groups: this.groups, quotas: { accountOf: () => null } } as unknown as BrokerServices; // these APIs use no more of it
+    const services = {
+      audit: NO_AUDIT,
+      groups: this.groups,
+      quotas: { accountOf: () => null },
+    } as unknown as BrokerServices; // these APIs use no more of it
     const context = requestContext({ authorizer: this.api.authorizer, clientId: "client" }, { number: connection });
     const answer = await handler.handle(services, bytes, context);
     bytes.fill(0xee); // a request's bytes are lent
