@@ -45,6 +45,8 @@ export interface ConnectionContext extends Requester, Addressed {
   softwareVersion: string;
   /** The version of the latest ApiVersions request, if there was one. */
   apiVersionsVersion?: number;
+  /** For the audit log: the groups for which this connection has committed offsets without being a member. */
+  committedGroups?: Set<string>;
   /** A Fetch has proved that the peer is a follower, so it may send tail replication reports. */
   isFollower?: boolean;
   /** Called whenever a request proves that the peer is another node, whose connection has no client limits. */

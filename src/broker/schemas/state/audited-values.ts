@@ -3,7 +3,7 @@ import type { CallAudit } from "../registry-interfaces.js";
 import type { RegistryState } from "./in-memory-registry.js";
 import type { RegistryRecord } from "./records.js";
 
-const SETTINGS = ["compatibilityLevel", "normalize", "validateNewSchemas", "mode"];
+const SETTINGS: readonly string[] = ["compatibilityLevel", "normalize", "validateNewSchemas", "mode"];
 
 const plain = (value: unknown) => (typeof value === "string" || typeof value === "boolean" ? value : null);
 const versionText = (version: { readonly id: number; readonly deleted: boolean } | null | undefined) =>

@@ -17,7 +17,7 @@ const DEFINITIONS = {
   "client-metrics": clientMetricsSetting,
 };
 const DELETE = 1;
-const PREFIXES = ["", "", "append ", "subtract "];
+const PREFIXES: readonly string[] = ["", "", "append ", "subtract "];
 
 interface Setting {
   readonly name: string;

@@ -23,7 +23,7 @@ export function consoleProof(signer: Signer, node: NodeId, browser: string): str
 export function provenBrowser(signer: Signer, softwareVersion: string): string | undefined {
   const [, node, address] = PROOF.exec(softwareVersion) ?? [];
   if (address === undefined) return undefined;
-  const expected = Buffer.from(consoleProof(signer, Number(node) as NodeId, address) ?? ""); // unknown ids have no proof
+  const expected = Buffer.from(consoleProof(signer, Number(node) as NodeId, address) ?? ""); // any id can be looked up
   const given = Buffer.from(softwareVersion);
   return given.length === expected.length && timingSafeEqual(given, expected)
     ? address.replaceAll("-", ":")

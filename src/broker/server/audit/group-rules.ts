@@ -1,6 +1,5 @@
 /** Audit rules for groups and their offsets. */
 import { NO_UUID } from "../../../platform/base/branded-id-types.js";
-import type { ConnectionContext } from "../request-context.js";
 import { resultOf } from "./audit-trail.js";
 import { codesIn, merged } from "./partition-changes.js";
 import type { Rule } from "./rule-types.js";
@@ -9,7 +8,6 @@ import type { Rule } from "./rule-types.js";
 const ADMIN_CLIENT = /^(adminclient-|kontiki-console$)/;
 const GROUPS_PER_CONNECTION_MAX = 100;
 const GROUP_KEY_LENGTH = 100;
-const committedGroups = new WeakMap<ConnectionContext, Set<string>>();
 
 /**
  * An offset reset and a commit of a consumer with manual assignment are the same request. Such a consumer keeps its
@@ -33,14 +31,14 @@ export const offsetCommit: Rule<"OffsetCommit"> = (request, { services, image, c
       after: one.committedOffset,
     }));
   });
-  const [groups, key] = [committedGroups.get(connection) ?? new Set<string>(), groupId.slice(-GROUP_KEY_LENGTH)];
+  const [groups, key] = [(connection.committedGroups ??= new Set()), groupId.slice(-GROUP_KEY_LENGTH)];
   const isAdmin = ADMIN_CLIENT.test(clientId ?? "");
   if (!isAdmin && groups.has(key) && requested.every(({ before, after }) => after >= (before ?? after))) return null;
   return function* (response) {
     const codes = (response.topics ?? []).flatMap(({ partitions = [] }) => partitions.map((one) => one.errorCode));
     if (groups.size >= GROUPS_PER_CONNECTION_MAX) groups.clear();
     // The copy keeps a long group id from staying in memory as the parent of its slice.
-    if (codes.includes(0)) committedGroups.set(connection, groups.add(Buffer.from(key).toString()));
+    if (codes.includes(0)) groups.add(Buffer.from(key).toString());
     const partitions = requested.map((one, i) => ({ ...one, code: codes[i] }));
     const changed = partitions.filter(({ code, before, after }) => code !== 0 || before !== after);
     const isRoutine = !isAdmin && clientId !== "kontiki-cli";

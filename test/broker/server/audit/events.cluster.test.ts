@@ -88,7 +88,8 @@ test("any broker explains who changed a topic, but only with DESCRIBE on the clu
   for (const node of [1, 2])
     expect(JSON.stringify(await describeEvents(await connect("reader", node)))).not.toContain("User:root");
   // An older broker relays `events` without knowing who may see the new kind.
-  const { json } = await ask("DescribeEvents", { ownOnly: true });
+  const { request, response } = messagesOf("DescribeEvents");
+  const { json } = (await root.askOwn(request, response, { ownOnly: true })) ?? expect.fail("no response");
   expect(JSON.stringify((JSON.parse(Buffer.from(json).toString()) as { events: unknown }).events)).not.toContain(
     "User:root",
   );
