@@ -22,7 +22,7 @@ async function skewed(replicas: number) {
 test("a large replica moves to the log directory that stays within the limit, and only once", async () => {
   const { stage, run, busy, leaders } = await skewed(1);
   // The broker itself would choose /a, which has more free bytes but is 90 % full.
-  for (const id of [2, 3]) Object.assign(stage.volume(id, "/a"), { capacityBytes: 2e10, usedBytes: 18e9 });
+  for (const id of [1, 2, 3]) Object.assign(stage.volume(id, "/a"), { capacityBytes: 2e10, usedBytes: 18e9 });
   const { text, data } = await run(balanceBrokers);
   expect(text).toMatch(/^ *1 .* 2\.\d+ MiB -> 1\.\d+ MiB/m);
   expect(data).toMatchObject({ usage: { length: 3 } });
