@@ -8,6 +8,7 @@
  *   isByName   true if it only runs when it is named
  *   play       runs it, and returns its figures
  */
+import { BALANCE } from "./balance.mjs";
 import { CONNECT } from "./connect.mjs";
 import { GATEWAY } from "./gateway.mjs";
 import { LARGE_MACHINES } from "./large-machines.mjs";
@@ -30,6 +31,7 @@ export const NEEDS = {
 export const SCENARIOS = {
   ...LIFECYCLE,
   ...UPGRADES,
+  ...BALANCE,
   ...SECURE,
   ...PORT_SCENARIOS,
   ...GATEWAY,
