@@ -4,7 +4,7 @@
  */
 import { thousands } from "../../../platform/base/plurals.js";
 import { Failure, InvalidExpression, type Node, type Operation, syntaxTree } from "./cel.js";
-import { asTime, binaryOperator, callOf, CALLS, type Charge, isList, isMap, operand } from "./operations.js";
+import { asRecordTime, binaryOperator, callOf, CALLS, type Charge, isList, isMap, operand } from "./operations.js";
 
 export const EXPRESSION_MAX_LENGTH = 4_000;
 const LOOPS: readonly string[] = ["exists", "all", "exists_one", "filter", "map"];
@@ -118,8 +118,8 @@ export class Expression {
       case "[?]":
         throw new InvalidExpression("object literals and optional fields are not supported", node.start);
       default: {
-        const [left, right] = node.args;
-        if (left.args === "timestamp" && left.op === "id" && right.args !== null) checkLiteral(right, asTime);
+        if (node.args.some(({ op, args }) => op === "id" && args === "timestamp"))
+          for (const side of node.args) if (side.args !== null) checkLiteral(side, asRecordTime);
         return applied(binaryOperator(node.op, this.#charge), node.args.map(compile));
       }
     }

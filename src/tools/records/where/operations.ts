@@ -14,9 +14,10 @@ const CHARACTERS_PER_STEP = 16;
 const FAILURE_STEPS = 100;
 /** V8 searches for longer strings in quadratic time, in the worst case. */
 const LINEAR_SEARCH_MAX_LENGTH = 250;
-const NUMBER = /^-?(0|[1-9]\d{0,79})(\.\d{1,80})?(e[+-]?\d{1,3})?$/i;
+const NUMBER = /^-?\d{1,80}(\.\d{1,80})?(e[+-]?\d{1,3})?$/i;
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:?\d\d)?)?$/;
 const DURATION = /^-?(\d{1,12}(\.\d{1,9})?(h|m|s|ms|us|ns)){1,6}$/;
+const NOT_TIME = new Failure('expected a time such as "2026-12-31T23:59:59Z", or milliseconds since 1970');
 
 const hasTag = (value: unknown, tag: string) =>
   typeof value === "object" && Object.prototype.toString.call(value) === tag;
@@ -45,12 +46,27 @@ function asNumber(value: unknown): unknown {
 }
 
 /** A time without a zone is in UTC, so that the console and the command agree. */
-export function asTime(value: unknown): Date | Failure {
+function asTime(value: unknown): Date | Failure {
   if (isDate(value)) return value;
   const [, day, time = "00:00", zone = "Z"] = (typeof value === "string" ? TIME.exec(value) : null) ?? [];
   const ms = asNumber(value);
   const date = new Date(day !== undefined ? `${day}T${time}${zone}` : isNumber(ms) ? Number(ms) : NaN);
-  return Number.isNaN(date.getTime()) ? new Failure('expected a time such as "2026-12-31T23:59:59Z"') : date;
+  // `Date` rolls 30 February over into March.
+  const isValid = !Number.isNaN(date.getTime()) && (!day || new Date(day).getUTCDate() === Number(day.slice(-2)));
+  return isValid ? date : NOT_TIME;
+}
+
+/** Rejects a year or Unix seconds, which would be read as a time in the early 1970s. */
+export function asRecordTime(value: unknown): Date | Failure {
+  const ms = asNumber(value);
+  return isNumber(ms) && ms > 0 && ms < 1e11 ? NOT_TIME : asTime(value);
+}
+
+/** Times with different zones or precisions do not sort as text. Returns null for other values. */
+function nanosecondsOf(value: unknown): bigint | null {
+  if (typeof value !== "string" || !TIME.test(value)) return null;
+  const [date, rest = ""] = [asTime(value), /\.\d{3}(\d+)/.exec(value)?.[1]];
+  return isDate(date) ? BigInt(date.getTime()) * 1_000_000n + BigInt(rest.padEnd(6, "0")) : null;
 }
 
 function convertedLike(value: unknown, other: unknown): unknown {
@@ -62,6 +78,8 @@ function convertedLike(value: unknown, other: unknown): unknown {
 }
 
 function commonType(operator: string, a: unknown, b: unknown): readonly unknown[] {
+  const times = [a, b].map(nanosecondsOf);
+  if (!times.includes(null) && operator !== "+") return /[<>]/.test(operator) ? times : [a, b].map(asTime);
   const [x, y] = [asNumber(a), asNumber(b)];
   if (!isNumber(x) || !isNumber(y)) return [convertedLike(a, b), convertedLike(b, a)];
   if (!"+-*/".includes(operator)) return [x, y];
