@@ -1,5 +1,6 @@
 /** The CEL library, which parses expressions and implements their operators and functions. It loads on first use. */
 import type * as Cel from "@marcbachmann/cel-js";
+import { UsageError } from "../../../client/cluster/errors.js";
 import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 
 export type Node = Cel.ASTNode;
@@ -22,14 +23,23 @@ export class InvalidExpression extends Error {
 const LIMITS = { maxDepth: 32, maxAstNodes: 1_000 };
 const REASON_MAX_LENGTH = 200;
 
-const library = () => require("@marcbachmann/cel-js") as typeof Cel;
+function library(): typeof Cel {
+  try {
+    return require("@marcbachmann/cel-js") as typeof Cel;
+  } catch (error) {
+    // The library is an ES module, and the build turns `import()` into `require` too.
+    if ((error as { code?: string }).code !== "ERR_REQUIRE_ESM") throw error;
+    throw new UsageError("filters need Node.js 20.19, or 22.12 or later: upgrade Node.js");
+  }
+}
 
 /** @throws InvalidExpression */
 export function syntaxTree(text: string): Node {
+  const { Environment, ParseError } = library();
   try {
-    return new (library().Environment)({ limits: LIMITS }).parse(text).ast;
+    return new Environment({ limits: LIMITS }).parse(text).ast;
   } catch (error) {
-    if (!(error instanceof library().ParseError)) throw new InvalidExpression(errorMessage(error), 0);
+    if (!(error instanceof ParseError)) throw new InvalidExpression(errorMessage(error), 0);
     const position = error.range?.start ?? text.length;
     // The library names token types, or the last character of an unexpected word.
     const found = /^(\w+|\S)/u.exec(text.slice(position))?.[0] ?? "end";
