@@ -58,6 +58,8 @@ export type MapEntries = "counted" | "skipped";
 export interface DecodeOptions {
   /** How the producer counted map entries. If unset, a record that matches two message types is rejected. */
   readonly mapEntries?: MapEntries | undefined;
+  /** Includes the zeros, empty strings and empty collections that Protobuf does not encode. */
+  readonly withDefaults?: boolean | undefined;
   /** Called for a value that is invalid or doubtful. */
   readonly warn?: (text: string) => void;
   /** Called if the JSON lacks data of the record, so that encoding it again would lose that data. */

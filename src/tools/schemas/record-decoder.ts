@@ -38,6 +38,7 @@ export interface RecordOrigin {
   /** The topic tells a registry with contexts which of them an id belongs to. */
   readonly topic?: string | undefined;
   readonly mapEntries?: MapEntries | undefined;
+  readonly withDefaults?: boolean;
 }
 
 export type Decoded =
@@ -83,16 +84,16 @@ export class RecordDecoder {
     part: RecordPart,
     data: Uint8Array | null,
     headers: readonly RecordHeader[],
-    { topic, mapEntries }: RecordOrigin = {},
+    origin: RecordOrigin = {},
   ): Decoded | Promise<Decoded> {
     const framed = data === null ? null : readFramed(part, data, headers);
     if (framed === null) return PLAIN;
-    const subject = topic === undefined ? undefined : `${topic}-${part}`;
+    const subject = origin.topic === undefined ? undefined : `${origin.topic}-${part}`;
     const schema =
       this.cache.get(cacheKey(framed.id, subject), this.clock.nowMs()) ?? this.#lookUp(part, framed.id, subject);
     return isPromise(schema)
-      ? schema.then((loaded) => decodeBy(loaded, framed, mapEntries))
-      : decodeBy(schema, framed, mapEntries);
+      ? schema.then((loaded) => decodeBy(loaded, framed, origin))
+      : decodeBy(schema, framed, origin);
   }
 
   /** Decodes each record's key and value, preserving the order. */
@@ -184,7 +185,7 @@ function causeOf(error: unknown): Failure["cause"] {
   return error.code > 40400 && error.code < 40500 ? "invalid-schema" : "unavailable"; // a reference is missing
 }
 
-function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, mapEntries: MapEntries | undefined): Decoded {
+function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, origin: RecordOrigin): Decoded {
   if ("cause" in schema) {
     const { cause, reason } = schema;
     // Schema ids start at 1, and every small 64-bit integer looks like schema id 0.
@@ -203,7 +204,8 @@ function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, mapEntrie
   }
   try {
     const json = schema.codec.decode(body, {
-      mapEntries,
+      mapEntries: origin.mapEntries,
+      withDefaults: origin.withDefaults,
       warn,
       onIncomplete: (reason) => (found.incomplete ??= reason),
       onMessage: (name) => (found.message = name),

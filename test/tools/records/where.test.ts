@@ -1,13 +1,20 @@
 /** The filter expressions of `kontiki consume --where` and the console. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
+import type { Clock } from "../../../src/platform/world/clock.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { RecordCursor, recordsSection } from "../../../src/protocol/records/record-reader.js";
+import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
 import { fieldsOf } from "../../../src/tools/console-views/records/record-fields.js";
+import { BoundedSchemaDecoder } from "../../../src/tools/console-views/records/schema-decoder.js";
 import { stepFilter } from "../../../src/tools/console-views/records/step-filter.js";
+import { ConsumeFilter } from "../../../src/tools/records/where/consume-filter.js";
 import { EXPRESSION_MAX_LENGTH } from "../../../src/tools/records/where/expression.js";
 import { type FilterInput, RecordFilter } from "../../../src/tools/records/where/record-filter.js";
+import { CodecCache } from "../../../src/tools/schemas/codec-cache.js";
+import { RecordDecoder } from "../../../src/tools/schemas/record-decoder.js";
 
 const timestamp = Date.parse("2026-12-31T12:00:00Z");
 const ORDER = `{"status":"FAILED","total":100.5,"count":7,"long":"10","short":"9","none":null,
@@ -126,4 +133,33 @@ test("the path of every column is valid in a filter, and the number of fields is
   expect(paths.filter((path) => !path.includes(",") && matches(`has(${path})`, value))).toHaveLength(6);
   const wide = (count: number) => cursorAt(JSON.stringify(Object.fromEntries(Array(count).fill(0).entries())));
   expect([(await fieldsOf(wide(300), null)).isCut, (await fieldsOf(wide(301), null)).isCut]).toEqual([false, true]);
+});
+
+test("Protobuf's implicit defaults count in the command, the console and columns, but not in the output", async () => {
+  const schema = `syntax = "proto3"; enum Status { NEW = 0; }
+    message Order { Order inner = 1; int64 total = 2; bool paid = 3; Status status = 4; string note = 5;
+      repeated Order items = 6; map<string, int32> tags = 7; optional int32 tip = 8; oneof by { int32 card = 9; } }`;
+  const where = `value.total < 5 && !value.inner.paid && value.status == "NEW" && value.note == "" && value.items == []
+    && size(value.tags) == 0 && !has(value.tip) && !has(value.card) && !has(value.inner.inner)`;
+  const found = { status: 200, body: JSON.stringify({ schema, schemaType: "PROTOBUF" }) };
+  const missing = { status: 404, body: '{"error_code":40403,"message":"none"}' };
+  const call = ({ target }: { target: string }) => Promise.resolve(target.includes("ids/1") ? found : missing);
+  const clock = { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) } as unknown as Clock;
+  const [registry, value, notes] = [{ name: "registry", call }, "\0\0\0\0\x01\0\x0a\0", [] as string[]];
+
+  const decoder = new RecordDecoder(new RegistryClient(registry), clock);
+  const select = new ConsumeFilter(where, (text) => notes.push(text)).select(clock, decoder);
+  const known = { topic: "t", partition: 0, offset: 0, timestamp, key: null, value: Buffer.from(value), headers: [] };
+  expect(await select([known, { ...known, value: Buffer.from("\0\0\0\0\x02\0") }])).toEqual([known]);
+  expect(notes).toEqual([expect.stringContaining("unknown schema id")]);
+
+  const schemas = new BoundedSchemaDecoder(registry, clock, new CodecCache());
+  expect((await fieldsOf(cursorAt(value), schemas)).texts["value.total"]).toBe("0");
+  const query = { topic: "t", partition: "", from: "", key: "", text: "", uncommitted: false, where };
+  expect(stepFilter(query, schemas, clock).matches?.(cursorAt(value), 0, 0, 0)).toBe(true);
+  expect(schemas.jsonOf("value", cursorAt(value))).toBe('{"inner":{}}');
+
+  const codec = PROTOBUF.codec(PROTOBUF.parse({ text: schema, imports: [] }, "strict"));
+  const emptyItems = Buffer.from(`\0${"\x32\0".repeat(60_000)}`);
+  expect(() => codec.decode(emptyItems, { withDefaults: true })).toThrow("too large");
 });

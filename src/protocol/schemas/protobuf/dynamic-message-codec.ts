@@ -134,7 +134,7 @@ function isZero(value: Value | undefined): boolean {
   return !(value instanceof MessageValue) && value.length === 0;
 }
 
-function hasPresence(field: Field): boolean {
+export function hasPresence(field: Field): boolean {
   if (field.syntax !== "proto3") return !field.isImplicit;
   const isPlain = field.label === "optional" && !field.isProto3Optional && field.oneof === null;
   return !isPlain || field.extendee !== "";

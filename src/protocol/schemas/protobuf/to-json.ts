@@ -6,15 +6,19 @@ import { isJsonObject, JsonNumber, type Json } from "../lossless-json.js";
 import { messageOfUrl } from "./load-with-imports.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
+import { floatText, hasPresence, MessageValue, readMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
 import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-type-validation.js";
 import { bufferOf, utf8 } from "./wire.js";
 
 /** Limits the total length of the names in one record's JSON, because two bytes can expand to a long name. */
 const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
+/** Limits the omitted fields of one record, because two bytes can expand to a message with many default values. */
+const MAX_DEFAULTS = 500_000;
 
-export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplete }: DecodeOptions = {}): Json {
+export function toJson(root: MessageValue, symbols: Symbols, options: DecodeOptions = {}): Json {
+  const { warn, onIncomplete, withDefaults } = options;
+  let defaults = 0;
   let nameCharacters = 0;
   return show(root, 1);
 
@@ -30,7 +34,15 @@ export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplet
     if (message.type.fullName === "google.protobuf.Value" && typeof plain.get("numberValue") === "string")
       onIncomplete?.("google.protobuf.Value: a number that is not finite is shown as a string");
     const special = specialFormOf(message.type)?.show(plain);
-    return special === undefined ? plain : special;
+    if (special !== undefined) return special;
+    for (const field of withDefaults ? message.type.fields : []) {
+      const [key, isList] = [keyOf(field, message.type), field.label === "repeated"];
+      if (plain.has(key)) continue;
+      if (++defaults > MAX_DEFAULTS) throw new SchemaError("its JSON is too large");
+      if (isList || (field.message === null && field.oneof === null && !hasPresence(field)))
+        plain.set(counted(key), showField(field, isList ? [] : [message.get(field)], depth));
+    }
+    return plain;
   }
 
   function check(message: MessageValue): void {

@@ -14,7 +14,7 @@ export async function fieldsOf(record: RecordCursor, schemas: BoundedSchemaDecod
   const objects: (readonly [string, ReadonlyMap<string, Json | Buffer>])[] = [];
   let isCut = record.headerCount > FIELDS_MAX;
   for (const part of ["value", "key"] as const) {
-    const schema = await schemas?.shown(part, record, PART_MAX_BYTES + 1);
+    const schema = await schemas?.shown(part, record, PART_MAX_BYTES + 1, true);
     const data = schema != null && "json" in schema ? schema.json : record[part]();
     const isLarge = (data?.length ?? 0) > PART_MAX_BYTES;
     isCut ||= isLarge;

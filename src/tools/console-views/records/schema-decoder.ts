@@ -62,9 +62,9 @@ export class BoundedSchemaDecoder {
   }
 
   /** Decodes a key or value for a search. Returns null if it has no schema or the schema is not loaded yet. */
-  jsonOf(part: RecordPart, record: RecordCursor): string | null {
+  jsonOf(part: RecordPart, record: RecordCursor, withDefaults = false): string | null {
     if (this.#lookups.length >= LOOKUPS_AT_ONCE) return null;
-    const decoded = this.#decode(part, record);
+    const decoded = this.#decode(part, record, withDefaults);
     if (isPromise(decoded)) this.#lookups.push(decoded);
     else if (decoded?.kind === "decoded") return decoded.json;
     else {
@@ -75,8 +75,13 @@ export class BoundedSchemaDecoder {
   }
 
   /** Decodes a key or value for display. Returns null if it does not reference an existing schema. */
-  async shown(part: RecordPart, record: RecordCursor, maxLength: number): Promise<ShownSchema | null> {
-    const decoded = await this.#decode(part, record);
+  async shown(
+    part: RecordPart,
+    record: RecordCursor,
+    maxLength: number,
+    withDefaults = false,
+  ): Promise<ShownSchema | null> {
+    const decoded = await this.#decode(part, record, withDefaults);
     if (decoded?.kind !== "decoded") return problemOf(decoded);
     const { id, type, json, message, incomplete } = decoded;
     const warnings = [...new Set([incomplete ?? [], decoded.warnings ?? []].flat())].map((text) =>
@@ -88,12 +93,12 @@ export class BoundedSchemaDecoder {
     return { id, type, isCut, ...findings, json: isCut ? Buffer.from(json.slice(0, maxLength)).toString() : json };
   }
 
-  #decode(part: RecordPart, record: RecordCursor): Decoded | Promise<Decoded> | null {
+  #decode(part: RecordPart, record: RecordCursor, withDefaults: boolean): Decoded | Promise<Decoded> | null {
     const [data, headers] = [record[part](), record.headers(HEADERS_MAX)];
     const id = data === null ? undefined : readFramed(part, data, headers)?.id;
     if (id === undefined) return null;
     if (this.#elapsedMs() >= SCHEMA_TIMES.allMs) return { kind: "unread", id, cause: "unavailable", reason: TOO_SLOW };
-    return this.#decoder.decode(part, data, headers, { topic: this.topic });
+    return this.#decoder.decode(part, data, headers, { topic: this.topic, withDefaults });
   }
 
   #elapsedMs(): number {

@@ -39,7 +39,7 @@ export function stepFilter(
       timestamp,
       nowMs: clock.wallMs(),
       headers: () => record.headers(HEADERS_MAX),
-      part: (name) => schemas?.jsonOf(name, record) ?? record[name](),
+      part: (name) => schemas?.jsonOf(name, record, true) ?? record[name](),
     });
     spentMs += clock.nowMs() - beginMs;
     return isMatch;

@@ -27,13 +27,16 @@ export class ConsumeFilter {
   select(clock: Clock, decoder: RecordDecoder | null, mapEntries?: MapEntries): Select {
     let hintTimer: unknown;
     return async (records) => {
-      const decoded = await decoder?.decodeAll(records.map((record) => ({ ...record, mapEntries })));
+      const decoded = await decoder?.decodeAll(
+        records.map((record) => ({ ...record, mapEntries, withDefaults: true })),
+      );
       const nowMs = clock.wallMs();
       const selected = records.filter((record, i) => {
         const part = (name: RecordPart) => {
           const read = decoded?.[i]?.[name];
           // Binary data often looks like an unknown schema id.
           if (read?.kind === "unread" && read.cause !== "unknown") throw new Undecided(read.reason);
+          if (read?.kind === "unread") this.#noteOnce(`--where reads ${name}s with an unknown schema id as bytes`);
           return read?.kind === "decoded" ? read.json : record[name];
         };
         const { topic, partition, offset, timestamp, headers } = record;
