@@ -95,7 +95,7 @@ export async function recordsStep(
     const held = await heldNotes(reader, extents);
     return {
       direction,
-      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.reach.clock),
       next: left === 0 ? null : cursorText(movedTo(reader, direction, cursor, reached)),
       back: cursorText(turned(movedTo(reader, direction, cursor, places))),
       searched: scans.reduce((sum, { begin, place }) => sum + Math.abs(place.at - begin.at), 0),
@@ -149,7 +149,7 @@ export async function newRecords(
     // Report open transactions only for partitions whose last stable offset has not advanced.
     const still = [...extents].filter(([partition, { end }]) => end === cursor.places[partition]?.at);
     return {
-      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.reach.clock),
       next: cursorText(movedTo(reader, "newer", cursor, new Map(read.map((one) => [one.partition, one.begin])))),
       skipped: read.reduce((sum, { place, stop }) => sum + place.at - stop, 0),
       notes: [

@@ -7,6 +7,7 @@ import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { RecordCursor, recordsSection } from "../../../src/protocol/records/record-reader.js";
 import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/schema-format-adapter.js";
+import { IN_LIST, shownRecords } from "../../../src/tools/console-views/records/display-records.js";
 import { fieldsOf } from "../../../src/tools/console-views/records/record-fields.js";
 import { BoundedSchemaDecoder } from "../../../src/tools/console-views/records/schema-decoder.js";
 import { stepFilter } from "../../../src/tools/console-views/records/step-filter.js";
@@ -162,4 +163,13 @@ test("Protobuf's implicit defaults count in the command, the console and columns
   const codec = PROTOBUF.codec(PROTOBUF.parse({ text: schema, imports: [] }, "strict"));
   const emptyItems = Buffer.from(`\0${"\x32\0".repeat(60_000)}`);
   expect(() => codec.decode(emptyItems, { withDefaults: true })).toThrow("too large");
+});
+
+test("listing the fields of a page yields before each large record", async () => {
+  const batch = readBatchHeader(buildBatch([{ key: null, value: null, timestamp }]));
+  const place = { batch, partition: 0, offset: 0, timestamp, rank: 0 };
+  const hits = [20_000, 10, 20_000].map((size) => ({ ...place, bytes: cursorAt("{}".padEnd(size)).section }));
+  let yields = 0;
+  await shownRecords(hits, IN_LIST, null, true, { yield: () => Promise.resolve(void yields++) });
+  expect(yields).toBe(2);
 });

@@ -4,10 +4,14 @@ import { RecordCursor } from "../../../protocol/records/record-reader.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/record-view-types.js";
 import type { RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { textOrBase64 } from "../../records/consume.js";
+import type { Clock } from "../../../platform/world/clock.js";
 import type { PartitionHit } from "./merge-partitions-by-timestamp.js";
 import { fieldsOf } from "./record-fields.js";
 import { HEADERS_MAX } from "./search-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
+
+/** Parsing a page of larger records without yielding would delay other users' requests. */
+const YIELD_BYTES = 16 << 10;
 
 interface Limits {
   readonly keyBytes: number;
@@ -32,9 +36,13 @@ export async function shownRecords(
   limits: Limits,
   schemas: BoundedSchemaDecoder | null,
   withFields = false,
+  clock?: Pick<Clock, "yield">,
 ): Promise<readonly ShownRecord[]> {
   const records: ShownRecord[] = [];
-  for (const hit of hits) records.push(await shownRecord(hit, limits, schemas, withFields));
+  for (const hit of hits) {
+    if (withFields && hit.bytes.length > YIELD_BYTES) await clock?.yield();
+    records.push(await shownRecord(hit, limits, schemas, withFields));
+  }
   return records;
 }
 
