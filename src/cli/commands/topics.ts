@@ -44,6 +44,15 @@ const partitionList = parsed((text) => {
 
 const offsetOrTime = parsed((text) => readOffsetOrTime(withDay(text, wallMs())));
 
+/** A mistyped option must not be taken for another topic, while the command runs without that option. */
+function rejectStrayWords(names: readonly string[]): void {
+  const stray = names.length > 1 ? names.find((name) => /^-|^\d+$|[^\w.-]/.test(name)) : undefined;
+  if (stray !== undefined)
+    throw new UsageError(
+      `"${stray}" does not look like a topic name, so nothing was changed: see --help for the options, or run the command for that topic alone`,
+    );
+}
+
 export function topicsCommands(program: Command): void {
   const topics = program
     .command("topics")
@@ -77,6 +86,7 @@ export function topicsCommands(program: Command): void {
     .option("--if-not-exists", "Succeed without changes if the topic already exists")
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=7d")
     .onCluster("write", async (client, names: readonly string[], options: CreateGiven) => {
+      rejectStrayWords(names);
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
       const { createTopic, createUnlessExists } = await import("../../tools/cluster/topics.js");
       const create = options.ifNotExists ? createUnlessExists : createTopic;
@@ -104,6 +114,7 @@ export function topicsCommands(program: Command): void {
     .option("--if-exists", "Do not fail if the topic does not exist")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("write", async (client, names: readonly [string, ...string[]], given: DeleteGiven) => {
+      rejectStrayWords(names);
       const { deleteAfterAsking, deleteIfExists, deleteSeveral } =
         await import("../../tools/apply/confirm-topic-change.js");
       const { ifExists = false } = given;
