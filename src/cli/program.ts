@@ -110,7 +110,5 @@ export function makeProgram(): Command {
 
 export function run(): Promise<unknown> {
   const program = makeProgram();
-  const words = inOurWords(program, commandLine());
-  program.isTranslated = commandLine().some((word) => !words.includes(word));
-  return program.parseAsync(words, { from: "user" });
+  return program.parseAsync(inOurWords(program, commandLine()), { from: "user" });
 }

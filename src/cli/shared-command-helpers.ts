@@ -112,8 +112,6 @@ type Action = Parameters<CommanderCommand["action"]>[0];
 
 /** One command of the program, or a group of them. */
 export class Command extends CommanderCommand {
-  /** Set on the program if its command line has the syntax of Kafka's scripts or kcat. */
-  isTranslated = false;
   #usage = USAGE;
   #examples: readonly string[] = [];
   #onUnknown: (word: string) => string | null = () => null;
@@ -157,7 +155,7 @@ export class Command extends CommanderCommand {
   }
 
   async #selectCluster(): Promise<void> {
-    if (this.readsVariable("KONTIKI_PROFILE")) await applyProfile(this, this.#root().isTranslated);
+    if (this.readsVariable("KONTIKI_PROFILE")) await applyProfile(this);
     const { commandConfig, clientFile } = this.opts<ClusterOptions>();
     if (commandConfig !== undefined)
       (await import("./connect/apply-client-config-file.js")).applyClientFile(this, commandConfig, clientFile);

@@ -1,6 +1,9 @@
 /** Profiles and commands for several topics, typed in a shell. */
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
@@ -37,7 +40,7 @@ test("a profile is used whole or not at all, and changes name it", async () => {
   expect(added.out).not.toContain("cret");
   expect([file, join(file, "..")].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
   const err = `note: using profile prod (${prod.bootstrapServers})\n`;
-  expect(await run("kontiki topics create a")).toMatchObject({ code: 0, err });
+  expect(await run("kontiki topics create a -r 1")).toMatchObject({ code: 0, err });
 
   // The other cluster has no SASL listener, so it would reject the profile's credentials.
   const exported = `export KONTIKI_BOOTSTRAP=${other.bootstrapServers};`;
@@ -45,8 +48,14 @@ test("a profile is used whole or not at all, and changes name it", async () => {
   const explicit = await run(`${exported} kontiki --profile prod topics describe other`);
   expect(explicit.err).toContain("ignoring KONTIKI_BOOTSTRAP");
   expect(explicit.err).toContain('"kontiki topics list --profile prod"');
-  for (const line of ["topics --delete --topic a", `copy --from ${other.bootstrapServers} --all-topics`])
-    expect((await run(`kontiki ${line}`)).err).toContain("does not default to the current profile");
+  const copy = await run(`kontiki copy --from ${other.bootstrapServers} --all-topics`);
+  expect(copy.err).toContain("does not default to the current profile");
+  const ambiguous = await run(`${exported} KONTIKI_PROFILE=prod kontiki topics delete other`);
+  expect(ambiguous.err).toContain("both KONTIKI_PROFILE and KONTIKI_BOOTSTRAP are set");
+  const withFile = (text: string) => run(`echo ${text} > file; kontiki topics list --command-config file`);
+  expect((await withFile(`bootstrap.servers=${other.bootstrapServers}`)).out).toContain("other");
+  // Incomplete credentials, so that no connection is opened even if the check is missing.
+  expect((await withFile("security.protocol=SASL_PLAINTEXT")).err).toContain("names no brokers");
 
   writeFileSync(file, "");
   expect((await run("kontiki topics list")).err).toContain("profile prod has no brokers");
@@ -55,6 +64,22 @@ test("a profile is used whole or not at all, and changes name it", async () => {
   writeFileSync(join(home, "kontiki/current-profile"), "");
   expect((await run("kontiki topics list")).err).toContain("contains no profile name");
   expect(await run(`kontiki topics list --bootstrap ${other.bootstrapServers}`)).toMatchObject({ code: 0, err: "" });
+});
+
+test("the credentials of an exported registry do not reach a profile's registry", async () => {
+  const received: unknown[] = [];
+  const server = createServer(({ headers, url }, response) => {
+    received.push(headers.authorization);
+    response.end(url?.startsWith("/config") ? '{"compatibilityLevel":"NONE"}' : "[]");
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { run } = shell({ KONTIKI_REGISTRY: `http://${address}/other`, KONTIKI_REGISTRY_TOKEN: "secret" });
+  await run(`kontiki profile add prod --bootstrap ${address} --registry http://${address}`);
+  expect((await run("kontiki schemas list --profile prod")).err).toContain("would receive its credentials");
+  expect(await run("unset KONTIKI_REGISTRY_TOKEN; kontiki schemas list --profile prod")).toMatchObject({ code: 0 });
+  expect(new Set(received)).toEqual(new Set([undefined]));
 });
 
 test("add makes paths absolute, and rejects unsafe and existing names", async () => {
@@ -85,6 +110,12 @@ test("several topics have a result each, and delete checks all of them first", a
   const exists = { name: "orders", error: expect.stringContaining("already exists") as unknown };
   expect(await json("create a1 orders a2")).toMatchObject([1, [{ name: "a1" }, exists, { name: "a2" }]]);
   expect(await run("kontiki topics delete a1 missing")).toMatchObject({ code: 1, out: "" });
+  for (const line of [
+    "create a3 6",
+    "create a3 --config segment.ms=1d retention.ms=-1",
+    "delete a1 –dry-run --if-exists",
+  ])
+    expect(await run(`kontiki topics ${line}`)).toMatchObject({ code: 2, out: "" });
   expect(await json("delete a1 a2 --dry-run")).toMatchObject([0, [{ deleted: false }, { deleted: false }]]);
   expect(await json("list 'a*'")).toMatchObject([0, [{ name: "a1" }, { name: "a2" }]]);
   expect(await json("delete a1 a1 missing --if-exists")).toMatchObject([0, [{ deleted: true }, { deleted: false }]]);

@@ -9,6 +9,7 @@ import { environment, homePath } from "../../platform/host/process/args-env-stdi
 import { readFileOf } from "../../tools/common/input-file.js";
 import type { RegistryOptions } from "../commands/schema-registry-options.js";
 import { type ClusterOptions, type QuorumNeed, withCluster, withWorld } from "../run-cluster-command.js";
+import { REGISTRY_URL } from "./profile-file.js";
 
 /** Longer than the time that a Kontiki node spends looking for the registry leader. */
 const STALL_MS = 40_000;
@@ -62,12 +63,18 @@ export function withRegistryIfAny<T>(
 }
 
 async function withNamedRegistry<T>(
-  { registry = "", registryCa }: RegistryOptions,
+  { registry = "", registryCa, clientFile }: RegistryOptions & Pick<ClusterOptions, "clientFile">,
   run: (registry: RegistryClient) => Promise<T>,
 ): Promise<T> {
   const { HttpClient } = await import("../../platform/host/http/client.js");
   const { httpTransport, registryAddress } = await import("../../tools/schemas/http-transport.js");
   const address = registryAddress(registry, environment());
+  const exported = environment()["KONTIKI_REGISTRY"] || registry;
+  const isReplacedByProfile = exported !== registry && clientFile?.values.get(REGISTRY_URL) === registry;
+  if (isReplacedByProfile && address.authorization !== registryAddress(registry, {}).authorization)
+    throw new UsageError(
+      "the profile has another registry than KONTIKI_REGISTRY, and would receive its credentials: unset KONTIKI_REGISTRY_LOGIN and KONTIKI_REGISTRY_TOKEN",
+    );
   const http = new HttpClient(STALL_MS, registryCa === undefined ? null : authorityIn(registryCa, address.origin));
   try {
     return await run(new RegistryClient(httpTransport(http, address)));

@@ -24,26 +24,21 @@ export function selectProfile(typed: string | undefined, isOverridden: boolean):
 const withoutProfile = (bootstrap: string) => (defaultProfile() === NONE ? null : `--bootstrap ${quoted(bootstrap)}`);
 export const suggestWithoutProfile = (): void => setCommandTarget({ label: null, optionsFor: withoutProfile });
 
-/** @param isTranslated whether the command line has the syntax of Kafka's scripts or kcat */
-export async function applyProfile(command: ParsedCommand, isTranslated: boolean): Promise<void> {
+export async function applyProfile(command: ParsedCommand): Promise<void> {
   const source = (option: string) => command.getOptionValueSource(option) ?? "default";
   const typed = source("profile") === "cli" ? String(command.getOptionValue("profile")) : undefined;
-  const overrides = Object.entries(VARIABLES).filter(([option]) => source(option) !== "default");
-  const name = selectProfile(typed, overrides.length > 0);
+  const isOverridden = Object.keys(VARIABLES).some((option) => source(option) !== "default");
+  const name = selectProfile(typed, isOverridden);
   const isReadOnly =
     READ_ONLY.test(command.path()) || (command.name() === "consume" && command.getOptionValue("group") === undefined);
   if (name === NONE) {
-    const [override] = overrides.map(([option, variable]) =>
-      source(option) === "env" ? variable : "--command-config",
-    );
     const unused = typed === undefined && source("bootstrap") !== "cli" ? defaultProfile() : NONE;
-    if (typeof unused === "string" && unused !== NONE)
-      note(`not using profile ${unused}: ${override} takes precedence`);
+    if (typeof unused === "string" && unused !== NONE) await overrideProfile(command, unused);
     return suggestWithoutProfile();
   }
-  if (typed === undefined && (isTranslated || command.name() === "copy"))
+  if (typed === undefined && command.name() === "copy")
     throw new UsageError(
-      `${isTranslated ? "a command with Kafka's or kcat's options" : "the target of a copy"} does not default to the current profile: add --profile ${name} or --bootstrap HOST:PORT`,
+      `the target of a copy does not default to the current profile: add --profile ${name} or --bootstrap HOST:PORT`,
     );
   if (source("commandConfig") === "cli") throw new UsageError("specify either --profile or --command-config");
   const ignored = Object.entries({ ...VARIABLES, registry: "KONTIKI_REGISTRY" }).filter(
@@ -55,6 +50,25 @@ export async function applyProfile(command: ParsedCommand, isTranslated: boolean
   }
   const label = await applySettings(command, name);
   if (!isReadOnly) note(`using ${label}`);
+}
+
+/** Reports that a variable or a client file replaces the default profile. Fails if the intended cluster is unclear. */
+async function overrideProfile(command: ParsedCommand, name: string): Promise<void> {
+  const source = (option: string) => command.getOptionValueSource(option);
+  const isFileTyped = source("commandConfig") === "cli";
+  const fileOption = isFileTyped ? "--command-config" : VARIABLES.commandConfig;
+  const override = source("bootstrap") === "env" ? VARIABLES.bootstrap : fileOption;
+  if (source("profile") === "env" && !isFileTyped)
+    throw new UsageError(`both KONTIKI_PROFILE and ${override} are set: unset one, or add --profile ${name}`);
+  if (override === fileOption) {
+    const { openClientFile } = await import("./apply-client-config-file.js");
+    const file = openClientFile(String(command.getOptionValue("commandConfig")));
+    command.setOptionValueWithSource("clientFile", file, "config"); // a pipe cannot be read again
+    // Otherwise, credentials that are meant for the profile's brokers would go to localhost.
+    if (file.values.size > 0 && file.bootstrap("") === "")
+      throw new UsageError(`${override} replaces profile ${name}, but names no brokers: add --bootstrap HOST:PORT`);
+  }
+  note(`not using profile ${name}: ${override} takes precedence`);
 }
 
 /** @returns a description of the profile, and of the options that override it */
