@@ -49,13 +49,19 @@ export interface ReassignmentTarget extends TopicPartition {
   readonly replicas: readonly number[] | null;
 }
 
-/** @returns the request-level result and, if that is a success, the result of each partition */
+/**
+ * @param keepsFactor asks brokers that support KIP-860 to reject a change of the replication factor
+ * @returns the request-level result and, if that is a success, the result of each partition
+ */
 export async function alterPartitionReassignments(
   client: KafkaClient,
   targets: readonly ReassignmentTarget[],
+  keepsFactor = false,
 ): Promise<Result & { readonly partitions: readonly (TopicPartition & Result)[] }> {
   const response = await client.ask(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, {
     timeoutMs: TIMEOUT_MS,
+    allowReplicationFactorChange:
+      !keepsFactor || client.broker.versions.newest(AlterPartitionReassignmentsRequest) === 0,
     topics: byTopic(targets, ({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
   });
   const partitions = response.responses.flatMap(({ name: topic, partitions }) =>

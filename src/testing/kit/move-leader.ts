@@ -24,7 +24,7 @@ export async function moveLeader(
     await nodes.admin(what, {
       kind: "reassign-partitions",
       partitions: [{ ...place, replicas }],
-      factorMayChange: false,
+      factorMayChange: true, // otherwise the controller rejects a cordoned target
     });
   }
   await nodes.expect(what, () => now().replicas[0] === id && now().isr.includes(id) && now().adding.length === 0);

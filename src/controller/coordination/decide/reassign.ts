@@ -8,6 +8,7 @@
  */
 import { epoch, NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { AdminReply, AdminResult, CommandOf } from "../admin-command-types.js";
+import { isCordoned } from "../../metadata/cordon.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/packed-partition-table.js";
@@ -65,6 +66,13 @@ function begun(
     throw new AdminItemError(
       "INVALID_REPLICATION_FACTOR",
       `the partition has ${before.length} replicas, and the request does not allow changing the replication factor`,
+    );
+  // Balancers forbid factor changes because their plans can be outdated. Such a plan must not refill a drained broker.
+  const cordoned = factorMayChange ? undefined : without(target, p.replicas).find((id) => isCordoned(image, id));
+  if (cordoned !== undefined)
+    throw new AdminItemError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `broker ${cordoned} is cordoned (cordoned.log.dirs): plan the reassignment again without it`,
     );
   // A replica added by a superseded reassignment may hold records that few others have. It is listed as both adding and
   // removing, and is removed when this reassignment completes.
