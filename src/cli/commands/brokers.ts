@@ -3,6 +3,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { BrokerChange } from "../../tools/cluster/broker-alter.js";
 import {
   type Command,
+  integerBetween,
   numberFromZero,
   parsed,
   repeatable,
@@ -89,7 +90,12 @@ export function brokersCommands(program: Command): void {
     .option("--cancel", "Cancel ongoing reassignments, and allow new replicas on the brokers again")
     .option("--no-wait", "Do not wait until the brokers are empty")
     .option("--dry-run", "Only show each broker's usage before and after")
-    .overrides("--cancel", "--throttle", "--no-wait")
+    .option(
+      "--max-disk-usage <percent>",
+      "Fill the other disks up to this percentage instead of 80",
+      integerBetween(1, 100),
+    )
+    .overrides("--cancel", "--throttle", "--no-wait", "--max-disk-usage")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
     .clusterOptions()
     .action((ids: readonly number[], options: ClusterOptions & DrainOptions) =>

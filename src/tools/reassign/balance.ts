@@ -1,5 +1,5 @@
 /** `kontiki brokers balance`: evens out racks, disk usage and leader traffic online, copying as little as it can. */
-import { reassign, type ReassignOptions, toMove } from "./reassign.js";
+import { reassignCurrent, type ReassignOptions, skippedText, toMove } from "./reassign.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { type ClusterState, clusterState } from "./cluster-state.js";
 import { counted } from "../../platform/base/plurals.js";
@@ -20,7 +20,7 @@ import { sumOf } from "./even-out.js";
 import { withTraffic } from "./partition-traffic.js";
 import { usageReport } from "./usage-report.js";
 
-export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {
+export interface BalanceOptions extends Omit<ReassignOptions, "wait" | "maxDiskUsage"> {
   /** Shows what would move, and moves nothing. */
   readonly dryRun?: boolean;
 }
@@ -29,32 +29,30 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
   return withClusterClient(client, async (cluster) => {
     const seen = await withTraffic(cluster, await clusterState(cluster));
     const candidates = seen.brokers.filter(({ isDegraded, isCordoned }) => !isDegraded && !isCordoned);
-    // The command that started these may have planned further moves, which need the same disk space.
-    const moving = seen.partitions.filter(({ adding, removing }) => adding.length + removing.length > 0);
-    const stages = moving.length > 0 ? [] : [...planBalanceStages(seen.partitions, candidates, seen.brokers)];
-    const moves = stages.flat();
+    const moving = new Set(seen.partitions.filter(({ adding, removing }) => adding.length + removing.length > 0));
+    // Ongoing moves count as complete, and their partitions stay in place like those without a leader.
+    const held = seen.partitions.map((one) => (moving.has(one) ? { ...one, leader: -1 } : one));
+    const stages = [...planBalanceStages(held, candidates, seen.brokers)];
+    const planned = stages.flat();
+    const moves = options.dryRun ? planned : await execute(cluster, stages, options);
+    const made = new Set(moves);
+    const skipped = planned.filter((move) => !made.has(move));
     const { usage, text: usageTable } = usageReport(seen, moves);
     const unrepaired = stillSharing(seen, moves);
-    const coming = moves.map(({ before, replicas }) => replicas.filter((id) => !before.includes(id)).length);
-    const replicas = coming.reduce((sum, count) => sum + count, 0);
-    const bytes = sumOf(moves, toMove);
+    const [replicas, bytes] = [sumOf(moves, newReplicas), sumOf(moves, toMove)];
     const data = {
       replicas,
       bytes,
       moves: moves.map(({ topic, partition, before, replicas: after }) => ({ topic, partition, before, after })),
       unrepaired,
       usage,
-      reassigning: moving.length,
+      reassigning: moving.size,
+      skipped: skipped.length,
     };
-    if (moving.length > 0) {
-      const which = someNames(moving.map(partitionKey), 3);
-      const text = `nothing moved, because a reassignment of ${which} is in progress: run this again when it has ended`;
-      return { text, data, exitCode: 1 };
-    }
-    const notes = `${unrepairedNote(unrepaired)}${excludedNotes(cluster, seen)}`;
-    const what = `${counted(replicas, "replica")} (${sizeText(bytes)})`;
+    const notes = `${unrepairedNote(unrepaired)}${excludedNotes(cluster, seen)}${movingNote([...moving])}`;
+    const what = amountText(moves);
     const balanced = "balanced, as far as racks, partition sizes and disk space allow";
-    if (moves.length === 0) {
+    if (planned.length === 0) {
       if (!options.dryRun) await clearThrottles(cluster);
       const outcome =
         unrepaired.length === 0 ? `nothing to move: the replicas are ${balanced}` : "no replica can be moved";
@@ -68,38 +66,62 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
         one.replicas.join(","),
         sizeText(toMove(one)),
       ]);
-      const reordered = coming.filter((count) => count === 0).length;
+      const reordered = moves.filter((one) => newReplicas(one) === 0).length;
       const leaders =
         reordered === 0 ? "" : `, and ${counted(reordered, "partition")} would only get another preferred leader`;
       const list = table(["TOPIC", "PARTITION", "NOW", "THEN", "TO COPY"], rows);
       return { text: `${list}\n\n${usageTable}\n${what} would move${leaders}${notes}`, data };
     }
-    options.note?.(`moving ${what}`);
-    for (const stage of stages) await reassign(cluster, stage, options);
     const changed = moves.filter((one) => one.replicas[0] !== one.before[0]);
     const leaders = new Map(changed.map((one) => [partitionKey(one), one.replicas[0]]));
     const election = await cluster.anyBroker((broker) => electLeaders(broker, { leaders }));
     await awaitDeletions(cluster, usage, options);
     const outcome =
-      election.exitCode === 0
-        ? `brokers ${candidates.map(({ id }) => id).join(", ")} are ${balanced}`
-        : `some leaders were not elected; run "${cluster.aim(ELECT_LEADERS)}"`;
-    const text = `${usageTable}\n${what} moved: ${outcome}${notes}${await skewNote(cluster)}`;
-    return { ...election, text, data };
+      skipped.length > 0
+        ? skippedText(skipped)
+        : `brokers ${candidates.map(({ id }) => id).join(", ")} are ${balanced}`;
+    const unelected =
+      election.exitCode === 0 ? "" : `\nnote: some leaders were not elected: run "${cluster.aim(ELECT_LEADERS)}"`;
+    return { text: `${usageTable}\n${what} moved: ${outcome}${notes}${unelected || (await skewNote(cluster))}`, data };
   });
+}
+
+const newReplicas = ({ before, replicas }: Move) => replicas.filter((id) => !before.includes(id)).length;
+const amountText = (moves: readonly Move[]) =>
+  `${counted(sumOf(moves, newReplicas), "replica")} (${sizeText(sumOf(moves, toMove))})`;
+
+/** @returns the moves that were made */
+async function execute(cluster: ClusterClient, stages: readonly (readonly Move[])[], options: BalanceOptions) {
+  if (stages.length > 0) options.note?.(`moving ${amountText(stages.flat())}`);
+  const made: (readonly Move[])[] = [];
+  for (const stage of stages) {
+    const started = await reassignCurrent(cluster, stage, options);
+    made.push(started);
+    if (started.length < stage.length) break; // later stages need the space that the skipped moves would have freed
+  }
+  return made.flat();
+}
+
+function movingNote(moving: readonly TopicPartition[]): string {
+  if (moving.length === 0) return "";
+  return `\nnote: a reassignment of ${someNames(moving.map(partitionKey), 3)} is still in progress, and counts as complete here`;
 }
 
 /** Until a full disk has deleted its moved replicas, another run would count them as other files and move more. */
 async function awaitDeletions(
   cluster: ClusterClient,
   usage: ReturnType<typeof usageReport>["usage"],
-  { note }: BalanceOptions,
+  options: BalanceOptions,
 ): Promise<void> {
-  for (const { broker, totalBytes, after } of usage) {
-    if (totalBytes === null) continue;
-    const most = Math.max(totalBytes * MAX_DISK_USAGE, (after.usedBytes ?? 0) + totalBytes * GROWTH);
-    await awaitDiskSpace(cluster, [broker], (disks) => sumOf(disks, (one) => one.usedBytes) <= most, note);
-  }
+  const isFreed = ({ brokers }: ClusterState) =>
+    usage.every(({ broker, before, after }) => {
+      const disk = brokers.find(({ id }) => id === broker)?.disk;
+      if (!disk || after.bytes >= before.bytes) return true;
+      return (
+        disk.usedBytes <= Math.max(disk.totalBytes * MAX_DISK_USAGE, (after.usedBytes ?? 0) + disk.totalBytes * GROWTH)
+      );
+    });
+  await awaitDiskSpace(cluster, isFreed, options);
 }
 
 function excludedNotes(cluster: ClusterClient, { brokers, partitions }: ClusterState): string {

@@ -1,11 +1,13 @@
 /** The planner's input, and the model of replicas, leaders and disk space that it changes while it builds a plan. */
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type RackedBroker, Racks } from "../../platform/base/rack-spread.js";
+import { nearBytesOf } from "../disks/copy-restore-space-check.js";
 import { type Item, Load, minBy, sumOf } from "./even-out.js";
 
 /** A partition after ongoing reassignments complete. The first replica is the preferred leader. */
 export interface PlacedPartition {
   readonly topic: string;
+  readonly topicId?: string;
   readonly partition: number;
   readonly replicas: readonly number[];
   readonly bytes: number;
@@ -15,6 +17,7 @@ export interface PlacedPartition {
   readonly leader?: number;
   /** The replicas that are still being copied. */
   readonly adding?: readonly number[];
+  readonly removing?: readonly number[];
 }
 
 export interface Disk {
@@ -22,6 +25,8 @@ export interface Disk {
   /** Includes the files of other programs. */
   readonly usedBytes: number;
   readonly reserveBytes?: number;
+  /** Overrides `MAX_DISK_USAGE`. */
+  readonly maxUsage?: number;
   readonly path?: string;
   /** The sizes of its replicas, by `partitionKey`. By default, it has all replicas of the broker. */
   readonly sizes?: ReadonlyMap<string, number>;
@@ -37,7 +42,7 @@ export interface CandidateBroker extends RackedBroker {
 
 export interface Move extends PlacedPartition {
   readonly before: readonly number[];
-  /** The log directories in which the plan has reserved space for the new replicas. */
+  /** The log directories in which the plan has reserved space for new replicas. Absent in a manual assignment. */
   readonly targets?: readonly { readonly broker: number; readonly path: string }[];
 }
 
@@ -47,9 +52,18 @@ export const MAX_DISK_USAGE = 0.8;
 const SMALL_BYTES = 1024 ** 2;
 const QUIET_BYTES_PER_SECOND = 10 * 1024;
 
-/** The bytes that a disk can take before it reaches `usage` or its reserve. Negative if it is beyond either. */
-export const headroomOf = ({ totalBytes, usedBytes, reserveBytes = 0 }: Disk, usage = MAX_DISK_USAGE): number =>
-  Math.min(totalBytes * usage, totalBytes - reserveBytes) - usedBytes;
+/**
+ * The bytes that a disk can take before it exceeds its usage limit by the fraction `extra`, or comes so close to its
+ * reserve that records are deleted early. Negative if it is beyond either.
+ */
+export const headroomOf = (
+  { totalBytes, usedBytes, reserveBytes = 0, maxUsage = MAX_DISK_USAGE }: Disk,
+  extra = 0,
+): number => Math.min(totalBytes * (maxUsage + extra), totalBytes - nearBytesOf(reserveBytes)) - usedBytes;
+
+/** Whether two disks may be one file system, measured at slightly different times. */
+export const isAlike = (a: Disk, b: Disk): boolean =>
+  a.totalBytes === b.totalBytes && Math.abs(a.usedBytes - b.usedBytes) <= a.totalBytes / 100;
 
 interface Space extends Disk {
   headroom: number;
@@ -136,7 +150,9 @@ export class ClusterModel {
     return this.candidates.map(({ id }) => {
       const disks = this.#disks.get(id);
       if (disks === undefined) return { id, capacity: average, limit: Infinity };
-      const own = (disk: Space) => sumOf(this.partitions, (one) => (one.disks.get(id) === disk ? one.given.bytes : 0));
+      const isOn = (disk: Space, one: Planned) =>
+        one.given.removing?.includes(id) ? disk.sizes?.has(partitionKey(one.given)) : one.disks.get(id) === disk;
+      const own = (disk: Space) => sumOf(this.partitions, (one) => (isOn(disk, one) ? one.given.bytes : 0));
       return { id, capacity: total(disks), limit: sumOf(disks, (disk) => Math.max(0, own(disk) + disk.headroom)) };
     });
   }

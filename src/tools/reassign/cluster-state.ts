@@ -8,9 +8,18 @@ import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, rejectionOf } from "../../client/cluster/error-responses.js";
 import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { isRetriable, remedyFor } from "../../client/connection/retriable.js";
-import type { CandidateBroker, Disk, PlacedPartition } from "./cluster-model.js";
+import {
+  type CandidateBroker,
+  type Disk,
+  isAlike,
+  MAX_DISK_USAGE,
+  type Move,
+  type PlacedPartition,
+} from "./cluster-model.js";
+import { sumOf } from "./even-out.js";
 
 export interface BrokerState extends CandidateBroker {
+  readonly host?: string;
   readonly isUp: boolean;
   /** A cordoned broker receives no new partitions. */
   readonly isCordoned: boolean;
@@ -43,6 +52,44 @@ export function possibleMoves<M extends TopicPartition>(
   return moves.filter((move) => keys.has(partitionKey(move)));
 }
 
+/** Filters out planned moves whose partition has changed since, or whose targets no longer accept replicas. */
+export function currentMoves(moves: readonly Move[], { brokers, partitions }: ClusterState): readonly Move[] {
+  const byKey = new Map(partitions.map((one) => [partitionKey(one), one]));
+  const open = new Map(brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned).map((one) => [one.id, one]));
+  const isSame = (a: readonly number[], b: readonly number[] = []) =>
+    a.length === b.length && a.every((id) => b.includes(id));
+  return moves.filter((move) => {
+    const now = byKey.get(partitionKey(move));
+    if (move.targets === undefined) return true;
+    return (
+      now !== undefined &&
+      now.topicId === (move.topicId ?? now.topicId) &&
+      isSame(beforeOf(now), move.before) &&
+      isSame(now.adding, move.adding) &&
+      isSame(now.removing, move.removing) &&
+      move.replicas.every((id) => now.replicas.includes(id) || open.has(id)) &&
+      move.targets.every(({ broker, path }) => open.get(broker)?.logDirs?.some((dir) => dir.path === path))
+    );
+  });
+}
+
+/** The replicas of a partition before the move in progress, if there is one. */
+export function beforeOf(one: Pick<PartitionState, "replicas" | "adding" | "removing">): readonly number[] {
+  return [...one.replicas.filter((id) => !one.adding.includes(id)), ...one.removing];
+}
+
+/**
+ * The brokers on this broker's file system, including itself. The protocol does not identify file systems, so these are
+ * the brokers on its host whose disks are alike, if the used space can contain all their replicas.
+ */
+export function sharingDisk({ id, host, disk }: BrokerState, brokers: readonly BrokerState[]): readonly number[] {
+  if (disk === null) return [id];
+  const alike = brokers.filter((one) => one.host === host && one.disk !== null && isAlike(one.disk, disk));
+  const dirs = alike.flatMap(({ logDirs = [] }) => logDirs);
+  const bytes = sumOf(dirs, ({ sizes }) => sumOf([...(sizes?.values() ?? [])], Number));
+  return bytes > 0 && bytes <= disk.usedBytes ? alike.map((one) => one.id) : [id];
+}
+
 /**
  * Retries a request while the controller returns retriable errors.
  * @param resultsOf extracts all results from a response
@@ -61,13 +108,13 @@ export function untilDecided<T>(
   });
 }
 
-export async function clusterState(cluster: ClusterClient): Promise<ClusterState> {
+export async function clusterState(cluster: ClusterClient, maxUsage = MAX_DISK_USAGE): Promise<ClusterState> {
   const { brokers: listed } = (await cluster.describe()).cluster;
   const topics = await cluster.anyBroker((client) => describeTopics(client, null));
   const reassignments = new Map((await movingPartitions(cluster)).map((move) => [partitionKey(move), move]));
   const bytes = new Map<string, number>();
   const brokers = await Promise.all(
-    listed.map(async ({ brokerId: id, rack, isFenced }): Promise<BrokerState> => {
+    listed.map(async ({ brokerId: id, host, rack, isFenced }): Promise<BrokerState> => {
       const described = isFenced ? null : await cluster.tryBroker(id, describeLogDirs);
       const directories = described?.dirs.filter(({ error }) => error === "NONE") ?? [];
       for (const [key, size] of partitionSizes(directories)) bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
@@ -76,9 +123,10 @@ export async function clusterState(cluster: ClusterClient): Promise<ClusterState
       const freeBytes = directories.reduce((sum, dir) => sum + dir.freeBytes, 0);
       return {
         id,
+        host,
         rack,
         disk: isKnown ? { totalBytes, usedBytes: totalBytes - freeBytes } : null,
-        logDirs: directories.filter((dir) => !dir.isCordoned).map(diskOf),
+        logDirs: directories.filter((dir) => !dir.isCordoned).map((dir) => ({ ...diskOf(dir), maxUsage })),
         isDegraded: directories.length !== described?.dirs.length,
         isUp: !isFenced,
         isCordoned: directories.length > 0 && directories.every((dir) => dir.isCordoned),
@@ -86,18 +134,18 @@ export async function clusterState(cluster: ClusterClient): Promise<ClusterState
     }),
   );
   const partitions = topics
-    .flatMap((topic) => topic.partitions)
-    .map(({ topic, partition, leader, replicas, isr }): PartitionState => {
+    .flatMap((topic) => topic.partitions.map((one) => ({ ...one, topicId: topic.id })))
+    .map(({ topic, topicId, partition, leader, replicas, isr }): PartitionState => {
       const key = partitionKey({ topic, partition });
       const { adding = [], removing = [] } = reassignments.get(key) ?? {};
       const staying = replicas.filter((id) => !removing.includes(id));
       const health = { leader, isUnderReplicated: isr.length < replicas.length };
-      return { topic, partition, ...health, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
+      return { topic, topicId, partition, ...health, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
     });
   return { brokers: brokers.sort((a, b) => a.id - b.id), partitions: partitions.sort(byPartition) };
 }
 
-export function diskOf(dir: LogDir): Disk {
+function diskOf(dir: LogDir): Disk {
   const { path, totalBytes, freeBytes, reserveBytes } = dir;
   return { path, totalBytes, usedBytes: totalBytes - freeBytes, reserveBytes, sizes: partitionSizes([dir]) };
 }

@@ -1,10 +1,10 @@
 /** Measures the disks before each batch, because clients keep writing and brokers delete files with a delay. */
-import { alterReplicaLogDirs, describeLogDirs } from "../../client/admin/log-dirs.js";
+import { alterReplicaLogDirs } from "../../client/admin/log-dirs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { type Disk, headroomOf, MAX_DISK_USAGE, type Move } from "./cluster-model.js";
-import { diskOf } from "./cluster-state.js";
+import { type Disk, headroomOf, isAlike, type Move } from "./cluster-model.js";
+import { type ClusterState, clusterState, currentMoves, sharingDisk } from "./cluster-state.js";
 import { sumOf } from "./even-out.js";
 
 /** The fraction of a disk by which its usage may exceed the plan, for records that were written since. */
@@ -13,66 +13,103 @@ export const GROWTH = 0.05;
 const WAIT_MS = 300_000;
 const POLL_MS = 5_000;
 
-type BrokerDisk = Disk & { readonly broker: number };
+type BrokerDisk = Disk & { readonly broker: number; readonly sharing?: readonly number[] };
 
 const isTarget = (disk: BrokerDisk, { targets = [] }: Move) =>
   targets.some(({ broker, path }) => broker === disk.broker && path === disk.path);
 
+/** The log directories, with the space that ongoing copies, other than those that `moves` replace, still need. */
+function disksOf({ brokers, partitions }: ClusterState, moves: readonly Move[]): readonly BrokerDisk[] {
+  const copying = partitions.filter(({ adding }) => adding.length > 0);
+  const replaced = new Set(
+    moves.flatMap((move) => (move.targets ?? []).map(({ broker }) => `${broker}/${partitionKey(move)}`)),
+  );
+  const pending = (id: number, { sizes }: Disk) =>
+    sumOf(copying, (one) => {
+      const key = partitionKey(one);
+      return one.adding.includes(id) && !replaced.has(`${id}/${key}`) ? one.bytes - (sizes?.get(key) ?? one.bytes) : 0;
+    });
+  const disks = brokers.flatMap((one) => {
+    const sharing = sharingDisk(one, brokers);
+    return (one.logDirs ?? []).map((dir) => ({ ...dir, broker: one.id, sharing, pending: pending(one.id, dir) }));
+  });
+  return disks.map((disk) => ({
+    ...disk,
+    usedBytes: disk.usedBytes + sumOf(disks, (one) => (isShared(disk, one) ? one.pending : 0)),
+  }));
+}
+
+const isShared = (a: BrokerDisk, b: BrokerDisk) =>
+  a === b || (a.broker !== b.broker && a.sharing?.includes(b.broker) === true && isAlike(a, b));
+
 /**
- * The leading moves that fit concurrently. Disks with the same size and usage may be one file system, so each is
- * charged for the copies to all of them. If they are not, the batch is only smaller than it could be.
+ * The leading moves that fit concurrently. Disks that are alike may be one file system, so each is charged for the
+ * copies to all of them. If they are not, the batch is only smaller than it could be.
+ *
+ * @param least this many moves cannot be postponed, so only stronger evidence of a shared file system stops them
  */
-export function fittingMoves(moves: readonly Move[], disks: readonly BrokerDisk[]): readonly Move[] {
-  const copies: { readonly disk: Disk; readonly bytes: number }[] = [];
-  const isAlike = (a: Disk, b: Disk) =>
-    a.totalBytes === b.totalBytes && Math.abs(a.usedBytes - b.usedBytes) <= a.totalBytes / 100;
+export function fittingMoves(moves: readonly Move[], disks: readonly BrokerDisk[], least = 1): readonly Move[] {
+  const coming = new Map<BrokerDisk, number>();
   const end = moves.findIndex((move, i) => {
     const targets = disks.filter((disk) => isTarget(disk, move));
-    copies.push(...targets.map((disk) => ({ disk, bytes: move.bytes })));
-    const needed = (disk: Disk) =>
-      i === 0 ? move.bytes : sumOf(copies, (one) => (isAlike(one.disk, disk) ? one.bytes : 0));
-    return targets.some((disk) => needed(disk) > headroomOf(disk, MAX_DISK_USAGE + GROWTH));
+    for (const disk of targets) coming.set(disk, (coming.get(disk) ?? 0) + move.bytes);
+    const isCharged = i < least ? isShared : isAlike;
+    const needed = (disk: BrokerDisk) => sumOf([...coming], ([other, bytes]) => (isCharged(disk, other) ? bytes : 0));
+    return targets.some((disk) => needed(disk) > headroomOf(disk, GROWTH));
   });
   return end < 0 ? moves : moves.slice(0, end);
 }
 
-/** Measures the brokers' disks until `isEnough` accepts them or the time is up, and returns the last measurement. */
+export interface SpaceOptions {
+  /** The percentage up to which a plan may fill a disk. */
+  readonly maxDiskUsage?: number;
+  readonly note?: (text: string) => void;
+}
+
+/** Reads the cluster's state until `isEnough` accepts it or the time is up, and returns the last one. */
 export async function awaitDiskSpace(
   cluster: ClusterClient,
-  ids: readonly number[],
-  isEnough: (disks: readonly BrokerDisk[]) => boolean,
-  note?: (text: string) => void,
-): Promise<readonly BrokerDisk[]> {
-  const measure = async (broker: number) => {
-    const dirs = (await cluster.tryBroker(broker, (client) => describeLogDirs(client, [])))?.dirs ?? [];
-    return dirs.filter(({ totalBytes }) => totalBytes > 0).map((dir) => ({ ...diskOf(dir), broker }));
-  };
+  isEnough: (state: ClusterState) => boolean,
+  { note, maxDiskUsage }: SpaceOptions,
+): Promise<ClusterState> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
-    const disks = (await Promise.all(ids.map(measure))).flat();
-    if (isEnough(disks) || waitedMs >= WAIT_MS) return disks;
+    const state = await clusterState(cluster, maxDiskUsage && maxDiskUsage / 100);
+    if (isEnough(state) || waitedMs >= WAIT_MS) return state;
     if (waitedMs === 0) note?.("waiting for disk space: brokers delete moved replicas after file.delete.delay.ms");
     await cluster.clock.sleep(POLL_MS);
   }
 }
 
 /**
- * Selects the moves that start now, and tells brokers with several log directories which one to use.
+ * Selects the moves that start now, and tells brokers with several log directories which one to use. Moves that are
+ * neither in `batch` nor in `later` are outdated.
  *
- * @param wait if false, all moves start
+ * @param wait if false, no move is left for later
  */
 export async function prepareBatch(
   cluster: ClusterClient,
   moves: readonly Move[],
   wait: boolean,
-  note: (text: string) => void,
-): Promise<readonly Move[]> {
-  const ids = [...new Set(moves.flatMap(({ targets = [] }) => targets.map(({ broker }) => broker)))];
-  const select = (disks: readonly BrokerDisk[]) => (wait ? fittingMoves(moves, disks) : moves);
-  const disks = await awaitDiskSpace(cluster, ids, (now) => select(now).length > 0, note);
-  const batch = select(disks);
-  if (batch.length === 0 && moves[0] !== undefined)
+  options: SpaceOptions,
+): Promise<Record<"batch" | "later", readonly Move[]>> {
+  if (moves.every(({ targets }) => targets === undefined)) return { batch: moves, later: [] };
+  const select = (state: ClusterState) => {
+    const sizes = new Map(state.partitions.map((one) => [partitionKey(one), one.bytes]));
+    const current = currentMoves(moves, state);
+    const grown = current.map((one) => ({ ...one, bytes: sizes.get(partitionKey(one)) ?? one.bytes }));
+    const disks = disksOf(state, current);
+    const { length } = fittingMoves(grown, disks, wait ? 1 : Infinity);
+    const stuck = wait && length > 0 ? undefined : current[length];
+    return { disks, stuck, batch: current.slice(0, length), later: current.slice(length) };
+  };
+  const { disks, stuck, batch, later } = select(
+    await awaitDiskSpace(cluster, (now) => !wait || !select(now).stuck, options),
+  );
+  if (stuck !== undefined)
     throw new UserError(
-      `${partitionKey(moves[0])} no longer fits on its target disk: run the command again for a new plan; completed moves are kept`,
+      wait
+        ? `${partitionKey(stuck)} no longer fits on its target disk: free disk space, or run the command again for a new plan (a drain accepts --max-disk-usage); completed moves are kept`
+        : "the disks lack the space for all moves at the same time: run the command without --no-wait",
     );
   for (const disk of disks) {
     const { broker, path = "" } = disk;
@@ -81,5 +118,5 @@ export async function prepareBatch(
     if (coming.length > 0 && disks.some((other) => other !== disk && other.broker === broker))
       await cluster.tryBroker(broker, (client) => alterReplicaLogDirs(client, coming, { path }));
   }
-  return batch;
+  return { batch, later };
 }

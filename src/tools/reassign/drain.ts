@@ -18,7 +18,7 @@ import type { CommandResult } from "../common/command-result.js";
 import { type ClusterState, clusterState } from "./cluster-state.js";
 import { withTraffic } from "./partition-traffic.js";
 import { type Move, planDrain } from "./placement.js";
-import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
+import { beforeOf, cancelReassignment, reassignCurrent, type ReassignOptions } from "./reassign.js";
 import { alterSettings, clearThrottles } from "./throttle.js";
 import { usageReport } from "./usage-report.js";
 
@@ -41,7 +41,7 @@ export async function drainBrokers(
   ids: readonly number[],
   options: DrainOptions = {},
 ): Promise<CommandResult> {
-  const { throttle = null, note = () => undefined, cancel = false, wait = true } = options;
+  const { throttle = null, note = () => undefined, cancel = false, wait = true, maxDiskUsage } = options;
   return withClusterClient(client, async (cluster) => {
     const leaving = new Set(ids);
     if (cancel && options.dryRun) throw new UserError("--cancel has no dry run: omit one of the two options");
@@ -49,7 +49,7 @@ export async function drainBrokers(
     let moved = 0;
     let report: ReturnType<typeof usageReport> | undefined;
     for (let round = 0; ; round++) {
-      const state = await clusterState(cluster);
+      const state = await clusterState(cluster, maxDiskUsage && maxDiskUsage / 100);
       const seen = round === 0 ? await withTraffic(cluster, state) : state;
       if (round === 0) rejectUnknown(seen, ids);
       const moves = drainMoves(seen, leaving);
@@ -67,6 +67,8 @@ export async function drainBrokers(
         configs: [[CORDONED, "*"]],
       }));
       await alterSettings(cluster, cordons);
+      // Another command may have assigned a replica just before the cordon.
+      if (moves.length === 0 && round === 0 && cordons.length > 0) continue;
       if (moves.length === 0) {
         await clearThrottles(cluster);
         const text = `${named("broker", ids)} ${ids.length === 1 ? "is drained and gets" : "are drained and get"} no new replicas`;
@@ -80,13 +82,13 @@ export async function drainBrokers(
           `new replicas keep appearing on ${named("broker", ids)}: ${someNames(moves.map(partitionKey))}`,
         );
       if (round === 0) note(`moving ${counted(moves.length, "partition")} off ${named("broker", ids)}`);
-      await reassign(cluster, moves, options);
-      if (!wait)
+      const started = await reassignCurrent(cluster, moves, options);
+      if (!wait && started.length === moves.length)
         return {
           text: `${counted(moves.length, "partition")} ${moves.length === 1 ? "is" : "are"} moving off ${named("broker", ids)}: run the command without --no-wait to wait for ${moves.length === 1 ? "it" : "them"}${throttle === null ? "" : " and remove the throttle"}, or with --cancel to cancel the remaining moves`,
           data: { brokers: ids, moved: 0, left: moves.length, usage },
         };
-      moved += moves.length;
+      moved += started.length;
     }
   });
 }

@@ -98,6 +98,8 @@ export interface Rules {
 
 /** The search for an exchange is quadratic, so it considers only this many of each broker's lightest items. */
 const EXCHANGE_ITEMS = 50;
+/** An exchange may move this multiple of the gap. Swapping two large items for their small difference gains little. */
+const EXCHANGE_COST_MAX = 4;
 
 const byWeight = (a: Item, b: Item) => a.weight - b.weight || a.index - b.index;
 
@@ -171,7 +173,9 @@ function exchangedItems(from: Bin, to: Bin, { allows, had }: Rules): readonly It
   const pairs = movable(from, to).flatMap((out) =>
     backs.filter((back) => Math.abs(out.weight - back.weight - gap) <= gap / 2).map((back) => [out, back] as const),
   );
-  return minBy(pairs, ([out, back]) => [cost(out, from, to) + cost(back, to, from)]) ?? [];
+  const costOf = ([out, back]: readonly [Item, Item]) => cost(out, from, to) + cost(back, to, from);
+  const best = minBy(pairs, (pair) => [costOf(pair)]);
+  return best !== null && costOf(best) <= EXCHANGE_COST_MAX * gap ? best : [];
 }
 
 /**

@@ -148,11 +148,12 @@ function tooFull(
     (sum, { replicas, bytes }) => sum + bytes * replicas.filter((id) => leaving.has(id)).length,
     0,
   );
+  const percent = Math.round(100 * (candidates[0]?.logDirs?.[0]?.maxUsage ?? MAX_DISK_USAGE));
   const disks = candidates.flatMap(({ id, disk, logDirs }) =>
     disk === null
       ? []
       : [
-          `  broker ${id}: ${sizeText(disk.usedBytes)} of ${sizeText(disk.totalBytes)} used, ${sizeText(sumOf(logDirs ?? [disk], (one) => Math.max(0, headroomOf(one))))} left up to ${MAX_DISK_USAGE * 100} %`,
+          `  broker ${id}: ${sizeText(disk.usedBytes)} of ${sizeText(disk.totalBytes)} used, ${sizeText(sumOf(logDirs ?? [disk], (one) => Math.max(0, headroomOf(one))))} left up to ${percent} %`,
         ],
   );
   const where =
@@ -160,7 +161,7 @@ function tooFull(
       ? ""
       : `; no broker has enough disk space for ${stuck.topic}-${stuck.partition} (${sizeText(stuck.bytes)})`;
   return new UserError(
-    `${sizeText(coming)} would have to move, and a disk would be more than ${MAX_DISK_USAGE * 100} % full${where}:\n${disks.join("\n")}\n  enlarge the disks, add brokers, or reduce retention`,
+    `${sizeText(coming)} would have to move, and a disk would be more than ${percent} % full${where}:\n${disks.join("\n")}\n  enlarge the disks, add brokers, or reduce retention\n  "kontiki brokers drain" accepts a higher --max-disk-usage, but always keeps over twice the disk reserve free`,
   );
 }
 

@@ -1,7 +1,7 @@
 /** Executes reassignments in batches with a temporary replication throttle, and reports their progress. */
 import { counted } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
-import { named } from "../../platform/format/lists.js";
+import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
 import { alterPartitionReassignments, type ReassignmentTarget } from "../../client/admin/reassignments.js";
@@ -9,20 +9,23 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { unchangedCommand } from "../../client/cluster/connection-error-messages.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
-import { prepareBatch } from "./disk-space-check.js";
+import { prepareBatch, type SpaceOptions } from "./disk-space-check.js";
 import type { Move } from "./placement.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
+
+export { beforeOf } from "./cluster-state.js";
 
 /** The number of partitions that move concurrently. Each temporarily needs disk space for an extra replica. */
 const PORTION = 100;
 const LOOK_MS = 500;
 const NOTE_MS = 15_000;
 
-export interface ReassignOptions {
+export interface ReassignOptions extends SpaceOptions {
   /** The replication throttle in bytes per second, per broker and direction. If null or omitted, there is no limit. */
   readonly throttle?: number | null;
   /** If false, returns as soon as all moves have started. */
@@ -34,21 +37,43 @@ export interface ReassignOptions {
   readonly warn?: (text: string) => void;
 }
 
-/** @throws UserError if a move is rejected, after cancelling the moves in progress and removing the throttle */
+/** Like `reassignCurrent`, but fails if it has skipped a move. */
 export async function reassign(
   cluster: ClusterClient,
   moves: readonly Move[],
-  { throttle = null, wait = true, note = () => undefined, warn = note, everyMs = NOTE_MS }: ReassignOptions,
+  options: ReassignOptions,
 ): Promise<void> {
+  const started = new Set(await reassignCurrent(cluster, moves, options));
+  const skipped = moves.filter((move) => !started.has(move));
+  if (skipped.length > 0) throw new UserError(skippedText(skipped));
+}
+
+export const skippedText = (moves: readonly Move[]): string =>
+  `skipped ${someNames(moves.map(partitionKey), 3)}, because the cluster has changed since the plan: run the command again`;
+
+/**
+ * @returns the moves that it started, which excludes planned moves that had become outdated
+ * @throws UserError if a move is rejected, after cancelling the moves in progress and removing the throttle
+ */
+export async function reassignCurrent(
+  cluster: ClusterClient,
+  moves: readonly Move[],
+  options: ReassignOptions,
+): Promise<readonly Move[]> {
+  const { throttle = null, wait = true, note = () => undefined, warn = note, everyMs = NOTE_MS } = options;
   await clearThrottles(cluster, moves);
   const progress = new Progress(cluster, moves, { note, warn, everyMs });
-  for (let started = 0; started < moves.length;) {
-    const portion = await prepareBatch(cluster, wait ? moves.slice(started, started + PORTION) : moves, wait, note);
-    started += portion.length;
+  const started: (readonly Move[])[] = [];
+  const size = wait ? PORTION : moves.length;
+  for (let left = moves; left.length > 0;) {
+    const { batch: portion, later } = await prepareBatch(cluster, left.slice(0, size), wait, options);
+    left = [...later, ...left.slice(size)];
+    if (portion.length === 0) continue;
+    started.push(portion);
     let earlier: EarlierRates | null = null;
     try {
       if (throttle !== null) earlier = await setThrottle(cluster, portion, throttle);
-      await submit(cluster, portion);
+      await submit(cluster, portion, portion.every(keepsFactor));
       if (wait) await waitForMoves(cluster, portion, progress);
     } catch (error) {
       const rates = earlier;
@@ -59,7 +84,12 @@ export async function reassign(
     }
     if (wait && earlier !== null) await endThrottle(cluster, portion, earlier);
   }
+  return started.flat();
 }
+
+/** For these moves, the controller also catches a new factor or cordon that is more recent than the batch's check. */
+const keepsFactor = ({ targets, before, replicas, adding = [] }: Move) =>
+  targets !== undefined && adding.length === 0 && before.length === replicas.length;
 
 /** Cancels these moves, and ends their throttle. */
 export async function cancelReassignment(cluster: ClusterClient, moves: readonly TopicPartition[]): Promise<void> {
@@ -70,19 +100,18 @@ export async function cancelReassignment(cluster: ClusterClient, moves: readonly
   await clearThrottles(cluster, moves);
 }
 
-/** The replicas of a partition before the move in progress, if there is one. */
-export function beforeOf(one: Pick<PartitionState, "replicas" | "adding" | "removing">): readonly number[] {
-  return [...one.replicas.filter((id) => !one.adding.includes(id)), ...one.removing];
-}
-
 /** Results that are not failures, including a move that already completed and a concurrently deleted topic. */
 const IGNORED: readonly string[] = ["NONE", "NO_REASSIGNMENT_IN_PROGRESS", "UNKNOWN_TOPIC_OR_PARTITION"];
 
-async function submit(cluster: ClusterClient, targets: readonly ReassignmentTarget[]): Promise<void> {
+async function submit(
+  cluster: ClusterClient,
+  targets: readonly ReassignmentTarget[],
+  isFactorKept = false,
+): Promise<void> {
   if (targets.length === 0) return;
   const result = await untilDecided(
     cluster,
-    (client) => alterPartitionReassignments(client, targets),
+    (client) => alterPartitionReassignments(client, targets, isFactorKept),
     (whole) => [whole, ...whole.partitions],
   );
   if (hasFailed(result)) throw rejectionOf("cannot move partitions", result);

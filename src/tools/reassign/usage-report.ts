@@ -3,19 +3,26 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Move, PlacedPartition } from "./cluster-model.js";
-import type { ClusterState } from "./cluster-state.js";
+import { type ClusterState, sharingDisk } from "./cluster-state.js";
 import { sumOf } from "./even-out.js";
 
 export function usageReport({ brokers, partitions }: ClusterState, moves: readonly Move[]) {
   const moved = new Map(moves.map((move) => [partitionKey(move), move]));
   const planned = partitions.map((one) => moved.get(partitionKey(one)) ?? one);
-  const usage = brokers.map(({ id, disk }) => {
-    const [before, after] = [loadOf(id, partitions), loadOf(id, planned)];
+  const loads = brokers.map((broker) => ({
+    broker,
+    before: loadOf(broker.id, partitions),
+    after: loadOf(broker.id, planned),
+  }));
+  const usage = loads.map(({ broker, before, after }) => {
+    const { id, disk } = broker;
+    const sharing = sharingDisk(broker, brokers);
+    const added = sumOf(loads, (one) => (sharing.includes(one.broker.id) ? one.after.bytes - one.before.bytes : 0));
     return {
       broker: id,
       totalBytes: disk?.totalBytes ?? null,
       before: { ...before, usedBytes: disk?.usedBytes ?? null },
-      after: { ...after, usedBytes: disk && Math.max(0, disk.usedBytes + after.bytes - before.bytes) },
+      after: { ...after, usedBytes: disk && Math.max(0, disk.usedBytes + added) },
     };
   });
   const rows = usage.map(({ broker, totalBytes, before, after }) => {

@@ -1,6 +1,7 @@
 /** Plans for skewed partition sizes, checked against bounds that are computed without the planner. */
 import { expect, test } from "vitest";
 import { fittingMoves } from "../../../src/tools/reassign/disk-space-check.js";
+import { usageReport } from "../../../src/tools/reassign/usage-report.js";
 import {
   type CandidateBroker,
   type PlacedPartition,
@@ -108,6 +109,11 @@ test("three disks at 90 % and three at 1 % become even, although their replica c
   ).toBeLessThan(0.1);
 });
 
+test("large partitions are not exchanged for a small gain", () => {
+  const held = partitions(4, (i) => (i < 2 ? [10, 0] : [8, 1]));
+  expect(balanced(held, disks(2)).copied).toBe(0);
+});
+
 test("other files displace replicas only from a disk that is too full", () => {
   const held = partitions(60, (i) => [1, i % 3]);
   expect([50, 70].map((gib) => balanced(held, disks(3), { foreign: [gib * GIB] }).copied / GIB)).toEqual([0, 10]);
@@ -148,7 +154,9 @@ test("a drain needs space in one log directory, above its reserve and after ongo
     );
   expect(drain([dir("a", 60), dir("b", 50)])).toMatchObject([{ targets: [{ broker: 0, path: "b" }] }]);
   expect(() => drain([dir("a", 60), dir("b", 51)])).toThrow("enough disk space");
-  expect(() => drain([dir("a", 50, 21)])).toThrow("enough disk space");
+  expect(drain([dir("a", 50, 8)])).toHaveLength(1);
+  // Early deletion starts at twice the reserve.
+  expect(() => drain([dir("a", 50, 10)])).toThrow("enough disk space");
   expect(() => drain([dir("a", 50)], [{ topic: "u", partition: 0, replicas: [0], adding: [0], bytes: GIB }])).toThrow(
     "enough disk space",
   );
@@ -166,6 +174,21 @@ test("a batch fits on the disks as measured, even if they are one file system", 
       used.map((gib, broker) => ({ broker, path: "d", totalBytes: 100 * GIB, usedBytes: gib * GIB })),
     ).length;
   expect([batch(60, 50), batch(60, 60), batch(75, 75), batch(76, 0)]).toEqual([4, 2, 1, 0]);
+});
+
+test("a move between brokers on one file system does not change its projected usage", () => {
+  const one = { topic: "t", partition: 0, replicas: [0], bytes: 20, leader: 0, adding: [], removing: [] };
+  const disk = { totalBytes: 100, usedBytes: 50 };
+  const projected = (...hosts: string[]) => {
+    const brokers = hosts.map((host, id) => {
+      const logDirs = [{ ...disk, sizes: new Map(id === 0 ? [["t-0", 20]] : []) }];
+      return { id, host, rack: null, isUp: true, isCordoned: false, disk, logDirs };
+    });
+    const { usage } = usageReport({ brokers, partitions: [one] }, [{ ...one, before: [0], replicas: [1] }]);
+    return usage.map(({ after }) => after.usedBytes);
+  };
+  expect(projected("a", "a")).toEqual([50, 50]);
+  expect(projected("a", "b")).toEqual([30, 70]);
 });
 
 test("a partition without a leader stays where it is", () => {

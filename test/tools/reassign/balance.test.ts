@@ -1,8 +1,13 @@
 /** `brokers balance` and `brokers drain` in a simulated cluster whose brokers have two disks each. */
 import { expect, onTestFinished, test } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
+import { deleteTopics } from "../../../src/client/admin/topics.js";
+import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
+import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
+import { reassign, type ReassignOptions } from "../../../src/tools/reassign/reassign.js";
 import { balanceBrokers } from "../../../src/tools/reassign/balance.js";
-import { drainBrokers } from "../../../src/tools/reassign/drain.js";
+import { drainBrokers, drainMoves } from "../../../src/tools/reassign/drain.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
@@ -46,13 +51,81 @@ test("busy partitions get different leaders without a copy, but not while a brok
   stage.cluster.node(3).start();
   await stage.inSync();
   await stage.until("broker 3 is ready", () => stage.isReady(3));
-  expect(await run(balanceBrokers)).toMatchObject({ exitCode: 0, data: { replicas: 0 } });
+  expect(await run(balanceBrokers)).toMatchObject({ data: { replicas: 0 } });
   expect(leaders().size).toBe(2);
   expect((await run(balanceBrokers)).data).toMatchObject({ moves: [] });
 });
 
-test("nothing moves during another reassignment", async () => {
-  const { run } = await skewed(1);
+test("a run during another reassignment succeeds, and moves only other partitions", async () => {
+  const { stage, run, busy } = await skewed(1);
   await run((client) => moveTopic(client, "t", { to: [2], replicas: null, throttle: 1_000, wait: false }));
-  expect(await run(balanceBrokers)).toMatchObject({ exitCode: 1, data: { moves: [] } });
+  const { exitCode, text } = await run(balanceBrokers);
+  expect(exitCode).toBeUndefined();
+  expect(text).toMatch(/still in progress/);
+  expect(busy.map((i) => stage.partitions()[i]?.adding)).toContainEqual([2]);
+});
+
+/** Plans to move the two large partitions from broker 1 to broker 3. */
+async function planned() {
+  const { stage, run, busy } = await skewed(1);
+  const seen = await run((client) => withClusterClient(client, clusterState));
+  const moves = drainMoves({ ...seen, brokers: seen.brokers.filter(({ id }) => id !== 2) }, new Set([1]));
+  const execute = (options: ReassignOptions = {}) =>
+    run((client) => withClusterClient(client, (cluster) => reassign(cluster, moves, options)));
+  const fill = (id: number, fraction: number) => {
+    for (const path of ["/a", "/b"])
+      Object.assign(stage.volume(id, path), { capacityBytes: 1e11, usedBytes: 1e11 * fraction });
+  };
+  return {
+    stage,
+    run,
+    busy,
+    moves,
+    execute,
+    fill,
+    holders: () => busy.map((i) => stage.partitions()[i]?.replicas.join()),
+  };
+}
+
+test("neither the command nor the controller lets an older plan refill a drained broker", async () => {
+  const { run, moves, execute, holders } = await planned();
+  await run((client) => drainBrokers(client, [3]));
+  await expect(execute()).rejects.toThrow("has changed since the plan");
+  const { partitions } = await run((client) => alterPartitionReassignments(client, moves, true));
+  expect(partitions.map(({ error }) => error)).toEqual(moves.map(() => "INVALID_REPLICA_ASSIGNMENT"));
+  expect(holders()).toEqual(["1", "1"]);
+});
+
+test("an older plan skips a partition that has gained a replica, and moves the others", async () => {
+  const { run, busy, execute, holders } = await planned();
+  await run((client) => moveTopic(client, "t", { to: [1, 2], replicas: 2, partitions: busy.slice(0, 1) }));
+  await expect(execute()).rejects.toThrow(`skipped t-${busy[0]},`);
+  expect(holders()).toEqual(["1,2", "3"]);
+});
+
+test("an older plan skips a recreated topic", async () => {
+  const { stage, run, execute, holders } = await planned();
+  await run((client) => deleteTopics(client, ["t"]));
+  await stage.create("t", 6, 1);
+  await run((client) => moveTopic(client, "t", { to: [1], replicas: 1 }));
+  await expect(execute()).rejects.toThrow("has changed since the plan");
+  expect(holders()).toEqual(["1", "1"]);
+});
+
+test("moves wait for space on a disk that has filled up since the plan, and fail if it stays full", async () => {
+  const { execute, fill, holders } = await planned();
+  fill(3, 0.9);
+  await expect(execute({ wait: false })).rejects.toThrow("without --no-wait");
+  await expect(execute()).rejects.toThrow("no longer fits");
+  expect(holders()).toEqual(["1", "1"]);
+  await execute({ note: () => fill(3, 0.5) });
+  expect(holders()).toEqual(["3", "3"]);
+});
+
+test("a drain onto nearly full disks names the option with which it completes", async () => {
+  const { run, fill, holders } = await planned();
+  for (const id of [2, 3]) fill(id, 0.9);
+  await expect(run((client) => drainBrokers(client, [1]))).rejects.toThrow("--max-disk-usage");
+  await run((client) => drainBrokers(client, [1], { maxDiskUsage: 95 }));
+  expect(holders().sort()).toEqual(["2", "3"]);
 });
