@@ -91,7 +91,8 @@ export function listOf(value: string): readonly string[] {
 
 /** Trims spaces and control characters as Java does, including stray line endings from secrets or Windows files. */
 function trimmed(text: string): string {
-  return text.replace(/^[\u0000-\u0020]+|[\u0000-\u0020]+$/g, "");
+  // Without the lookbehind, a long run of inner spaces takes quadratic time.
+  return text.replace(/^[\u0000-\u0020]+|(?<![\u0000-\u0020])[\u0000-\u0020]+$/g, "");
 }
 
 function yes(text: string): Reading {
