@@ -394,12 +394,16 @@ export class GroupCoordinator {
   }
 
   /** Returns the latest offsets without waiting for their replication, or nothing if the group is not loaded here. */
-  peekOffsets(groupId: string, topic: string, partitions: readonly number[]): readonly (bigint | null)[] {
+  peekOffsets(
+    groupId: string,
+    topics: readonly { readonly name: string; readonly partitions: readonly { readonly partitionIndex: number }[] }[],
+  ): readonly (readonly (bigint | null)[])[] {
     const found = this.#runtime.find(groupId);
     if (!found.ok) return [];
+    const asked = topics.map((one) => ({ topic: one.name, partitions: one.partitions.map((p) => p.partitionIndex) }));
     const options = { image: this.#coordination.image, requireStable: false };
-    const [read] = readOffsets(found.context.shard.store, groupId, [{ topic, partitions }], options);
-    return read?.offsets.map(({ offset }) => (offset < 0n ? null : offset)) ?? [];
+    const read = readOffsets(found.context.shard.store, groupId, asked, options);
+    return read.map(({ offsets }) => offsets.map(({ offset }) => (offset < 0n ? null : offset)));
   }
 
   /** Returns a group's memory usage, or 0 if this broker does not have the group. */

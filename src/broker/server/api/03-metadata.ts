@@ -22,6 +22,7 @@ import type { MetadataRequest, MetadataResponse } from "../../../protocol/wire/m
 import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
 import { authorizedOnCluster, authorizedOperations } from "../shared-authorization-checks.js";
 import { brokersOn, controllerOf, isTopicName, partitionFields } from "../metadata-response-fields.js";
+import { AUDIT_LIMITS } from "../audit/audit-trail.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
@@ -69,8 +70,11 @@ function namedTopics(services: BrokerServices, request: MetadataRequest, context
       topicId,
       errorCode: errorCode("INVALID_REQUEST"),
     }));
-  const missing: string[] = [];
-  const topics = requested.map((one) => namedTopic(services, one, request, context, missing));
+  const [missing, denied]: [string[], string[]] = [[], []];
+  const topics = requested.map((one) => namedTopic(services, one, request, context, { missing, denied }));
+  // This handler cannot yield, and further denials would exceed the client's limit anyway.
+  for (const name of denied.slice(0, AUDIT_LIMITS.clientLines))
+    services.audit.autoCreation(context)(name, "TOPIC_AUTHORIZATION_FAILED");
   if (missing.length > 0) services.autoCreation.create(missing, services.audit.autoCreation(context));
   return topics;
 }
@@ -80,13 +84,13 @@ function withoutRepeats(requested: readonly TopicRequest[]): readonly TopicReque
   return [...new Map(requested.map((one) => [`${one.topicId} ${one.name ?? ""}`, one])).values()];
 }
 
-/** @param missing receives the name if the topic has to be auto-created */
+/** Adds the name to `missing` if the topic has to be auto-created, or to `denied` if the client may not create it. */
 function namedTopic(
   services: BrokerServices,
   { name, topicId }: TopicRequest,
   request: MetadataRequest,
   context: RequestContext,
-  missing: string[],
+  { missing, denied }: { readonly missing: string[]; readonly denied: string[] },
 ): Topic {
   const { image } = services.coordination;
   const reject = (error: ErrorName): Topic => ({ name, topicId, errorCode: errorCode(error) });
@@ -103,7 +107,7 @@ function namedTopic(
 
   const isCreated = request.allowAutoTopicCreation && services.autoCreation.isEnabled;
   if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name)) {
-    services.audit.autoCreation(context)(name, "TOPIC_AUTHORIZATION_FAILED");
+    denied.push(name);
     return reject("TOPIC_AUTHORIZATION_FAILED");
   }
   const isWanted = isCreated && isAutoCreated(name);

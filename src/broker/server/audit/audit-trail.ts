@@ -54,6 +54,12 @@ export function resultOf(code: number | ErrorName = 0): ChangeResult {
   return { outcome: IN_DOUBT.has(error) ? "unknown" : "failed", error };
 }
 
+/** For a response that has only the first error of several steps, so that earlier steps may have been applied. */
+export function partialResultOf(code: number | undefined): ChangeResult {
+  const result = resultOf(code);
+  return result.outcome === "failed" ? { ...result, outcome: "unknown" } : result;
+}
+
 interface Budget {
   readonly fields: object;
   /** Digests of the lines in the current window. */

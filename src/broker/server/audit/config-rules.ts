@@ -6,7 +6,7 @@ import type { ConfigType } from "../../../controller/metadata/image-interfaces.j
 import { invalidReason } from "../../../controller/metadata/parse-setting-value.js";
 import { topicSetting } from "../../../controller/metadata/topic-settings.js";
 import { configTypeOf } from "../config-codes.js";
-import { resultOf, type Change, type Values } from "./audit-trail.js";
+import { AUDIT_LIMITS, resultOf, type Change, type Values } from "./audit-trail.js";
 import type { ResponseOf, RuleInput } from "./rule-types.js";
 
 export const HIDDEN = "[hidden]";
@@ -41,9 +41,12 @@ export function settingValues(type: ConfigType | null, settings: readonly Settin
 function loggedValue(type: ConfigType | null, { name, value, configOperation = 0 }: Setting): string | null {
   if (value === null || configOperation === DELETE) return null;
   const definition = type === null ? null : DEFINITIONS[type](name);
-  if (definition === null || definition.type === "password" || invalidReason(definition, value) !== null) return HIDDEN;
+  // Denied requests get here too, so validate only the part that is logged, without an incomplete list item.
+  const head = value.slice(0, AUDIT_LIMITS.characters);
+  const shown = head === value ? value : head.replace(/,[^,]*$/, "");
+  if (definition === null || definition.type === "password" || invalidReason(definition, shown) !== null) return HIDDEN;
   const mayHaveCredentials = value.includes("://") && /[@?]/.test(value);
-  return mayHaveCredentials ? HIDDEN : `${PREFIXES[configOperation] ?? ""}${value}`;
+  return mayHaveCredentials ? HIDDEN : `${PREFIXES[configOperation] ?? ""}${shown}${shown === value ? "" : "…"}`;
 }
 
 /** @param mode "replace" also removes the settings that the request omits */

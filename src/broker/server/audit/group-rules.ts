@@ -1,7 +1,7 @@
 /** Audit rules for groups and their offsets. */
 import { NO_UUID } from "../../../platform/base/branded-id-types.js";
-import { resultOf } from "./audit-trail.js";
-import { codesIn, merged } from "./partition-changes.js";
+import { partialResultOf, resultOf } from "./audit-trail.js";
+import { merged } from "./partition-changes.js";
 import type { Rule } from "./rule-types.js";
 
 /** Client ids that never consume. A client that claims one only causes more of its commits to be logged. */
@@ -17,48 +17,43 @@ export const offsetCommit: Rule<"OffsetCommit"> = (request, { services, image, c
   const { groupId, generationIdOrMemberEpoch, topics } = request;
   if (generationIdOrMemberEpoch >= 0) return null;
   const { connection, clientId } = context;
-  const requested = topics.flatMap(({ name, topicId, partitions }) => {
-    const topic = topicId === NO_UUID ? name : (image.topicById(topicId)?.name ?? topicId);
-    const old = services.groups.peekOffsets(
-      groupId,
-      topic,
-      partitions.map((one) => one.partitionIndex),
-    );
-    return partitions.map((one, i) => ({
-      topic,
-      partition: one.partitionIndex,
-      before: old[i] ?? null,
-      after: one.committedOffset,
-    }));
+  const named = topics.map(({ name, topicId, partitions }) => {
+    return { name: topicId === NO_UUID ? name : (image.topicById(topicId)?.name ?? topicId), partitions };
   });
+  const old = services.groups.peekOffsets(groupId, named);
   const [groups, key] = [(connection.committedGroups ??= new Set()), groupId.slice(-GROUP_KEY_LENGTH)];
   const isAdmin = ADMIN_CLIENT.test(clientId ?? "");
-  if (!isAdmin && groups.has(key) && requested.every(({ before, after }) => after >= (before ?? after))) return null;
-  return function* (response) {
-    const codes = (response.topics ?? []).flatMap(({ partitions = [] }) => partitions.map((one) => one.errorCode));
+  const isBackward = topics.some(({ partitions }, t) =>
+    partitions.some(({ committedOffset: offset }, p) => offset < (old[t]?.[p] ?? offset)),
+  );
+  if (!isAdmin && groups.has(key) && !isBackward) return null;
+  return function* ({ topics: results = [] }) {
     if (groups.size >= GROUPS_PER_CONNECTION_MAX) groups.clear();
-    // The copy keeps a long group id from staying in memory as the parent of its slice.
-    if (codes.includes(0)) groups.add(Buffer.from(key).toString());
-    const partitions = requested.map((one, i) => ({ ...one, code: codes[i] }));
-    const changed = partitions.filter(({ code, before, after }) => code !== 0 || before !== after);
-    const isRoutine = !isAdmin && clientId !== "kontiki-cli";
-    for (const change of merged(changed, `group:${groupId}`)) yield { ...change, isRoutine };
+    if (results.some(({ partitions = [] }) => partitions.some((one) => one.errorCode === 0)))
+      groups.add(Buffer.from(key).toString()); // a slice would keep a long group id in memory
+    const changes = merged(
+      named,
+      ({ name: topic }, { partitionIndex: partition, committedOffset: after }, t, p) => {
+        const [code, before] = [results[t]?.partitions?.[p]?.errorCode, old[t]?.[p] ?? null];
+        return code === 0 && before === after ? null : { topic, partition, code, before, after };
+      },
+      `group:${groupId}`,
+    );
+    for (const change of changes) yield { ...change, isRoutine: !isAdmin && clientId !== "kontiki-cli" };
   };
 };
 
 export const offsetDelete: Rule<"OffsetDelete"> = ({ groupId, topics }, { services }) => {
-  const requested = topics.flatMap(({ name: topic, partitions }) => {
-    const indexes = partitions.map((one) => one.partitionIndex);
-    const old = services.groups.peekOffsets(groupId, topic, indexes);
-    return indexes.map((partition, i) => ({ topic, partition, before: old[i] ?? null, after: null }));
-  });
-  return (response) => {
-    const result = codesIn(response.topics, response.errorCode);
-    return merged(
-      requested.map((one) => ({ ...one, ...result(one.topic, one.partition) })),
+  const old = services.groups.peekOffsets(groupId, topics);
+  return (response) =>
+    merged(
+      topics,
+      ({ name: topic }, { partitionIndex: partition }, t, p) => {
+        const code = response.topics?.[t]?.partitions?.[p]?.errorCode ?? response.errorCode;
+        return { topic, partition, code, before: old[t]?.[p] ?? null, after: null };
+      },
       `group:${groupId}`,
     );
-  };
 };
 
 export const deleteGroups: Rule<"DeleteGroups"> = () =>
@@ -77,15 +72,15 @@ export const removeMembers: Rule<"LeaveGroup"> = ({ groupId, members }, { contex
   };
 };
 
-export const alterShareOffsets: Rule<"AlterShareGroupOffsets"> =
-  ({ groupId, topics }) =>
-  (response) => {
-    const result = codesIn(response.responses, response.errorCode);
-    const changes = topics.flatMap(({ topicName, partitions }) =>
-      partitions.map((one) => ({ ...result(topicName, one.partitionIndex), after: one.startOffset })),
-    );
-    return merged(changes, `group:${groupId}`);
-  };
+export const alterShareOffsets: Rule<"AlterShareGroupOffsets"> = (request) => (response) =>
+  merged(
+    request.topics,
+    ({ topicName: topic }, { partitionIndex: partition, startOffset: after }, t, p) => {
+      const code = response.responses?.[t]?.partitions?.[p]?.errorCode ?? response.errorCode;
+      return { topic, partition, code, after };
+    },
+    `group:${request.groupId}`,
+  );
 
 export const deleteShareOffsets: Rule<"DeleteShareGroupOffsets"> = ({ groupId, topics }) =>
   function* ({ responses, errorCode }) {
@@ -93,10 +88,8 @@ export const deleteShareOffsets: Rule<"DeleteShareGroupOffsets"> = ({ groupId, t
       yield { resource: `group:${groupId}`, ...resultOf(responses?.[i]?.errorCode ?? errorCode), before: { topic } };
   };
 
-export const dismissGivenUp: Rule<"DismissGivenUp"> =
-  ({ groupId, partitions }) =>
-  ({ errorCode: code }) =>
-    merged(
-      partitions.map(({ topic, partition }) => ({ topic, partition, code, after: "dismissed" })),
-      `group:${groupId}`,
-    );
+export const dismissGivenUp: Rule<"DismissGivenUp"> = ({ groupId, partitions }) =>
+  function* ({ errorCode: code }) {
+    const changes = merged([{ partitions }], (_, one) => ({ ...one, code, after: "dismissed" }), `group:${groupId}`);
+    for (const change of changes) yield { ...change, ...(partitions.length > 1 && partialResultOf(code)) };
+  };

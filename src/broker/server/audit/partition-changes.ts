@@ -9,44 +9,37 @@ export interface PartitionChange {
   readonly after: Value;
 }
 
-interface TopicResult {
-  readonly name?: string | undefined;
-  readonly topicName?: string | undefined;
-  readonly partitions?:
-    readonly { readonly partitionIndex?: number | undefined; readonly errorCode?: number | undefined }[] | undefined;
-}
-
-/** Indexes a response's error codes by partition. @param whole the code for partitions that the response omits */
-export function codesIn(topics: readonly TopicResult[] = [], whole?: number) {
-  const codes = new Map<string, Map<number | undefined, number>>();
-  for (const { topicName = "", name = topicName, partitions = [] } of topics) {
-    const known = codes.get(name) ?? new Map<number | undefined, number>();
-    codes.set(name, known);
-    // If a request repeats a partition, a rejected entry must not hide an applied one.
-    for (const { partitionIndex, errorCode = 0 } of partitions)
-      if (known.get(partitionIndex) !== 0) known.set(partitionIndex, errorCode);
-  }
-  return (topic: string, partition: number) => ({ topic, partition, code: codes.get(topic)?.get(partition) ?? whole });
-}
-
 /**
- * Merges consecutive partitions, and starts another change instead of omitting values.
+ * Merges a topic's consecutive partitions, and starts another change instead of omitting values. It is lazy, so that
+ * the caller can yield during a large request.
+ * @param changeOf receives the positions in the request, because a repeated partition may have different results
  * @param resource defaults to each partition's topic
  */
-export function* merged(partitions: readonly PartitionChange[], resource?: string): Iterable<Change> {
-  let [olds, news] = [new Map<string, Value>(), new Map<string, Value>()];
-  for (const [i, { topic, partition, code, before, after }] of partitions.entries()) {
-    const key = `${topic.slice(0, AUDIT_LIMITS.characters)}-${partition}`;
-    if (before !== undefined) olds.set(key, before);
-    news.set(key, after);
-    const next = partitions[i + 1];
-    if (next?.topic === topic && next.code === code && news.size < AUDIT_LIMITS.values) continue;
-    yield {
-      resource: resource ?? `topic:${topic}`,
-      ...resultOf(code),
-      before: olds.size === 0 ? undefined : Object.fromEntries(olds),
-      after: Object.fromEntries(news),
-    };
-    [olds, news] = [new Map<string, Value>(), new Map<string, Value>()];
+export function* merged<Topic extends { readonly partitions: readonly unknown[] }>(
+  topics: readonly Topic[],
+  changeOf: (topic: Topic, partition: Topic["partitions"][number], t: number, p: number) => PartitionChange | null,
+  resource?: string,
+): Iterable<Change> {
+  for (const [t, topic] of topics.entries()) {
+    const run: PartitionChange[] = [];
+    for (const [p, partition] of topic.partitions.entries()) {
+      const one = changeOf(topic, partition, t, p);
+      if (one === null) continue;
+      if (run[0]?.code !== one.code || run.length === AUDIT_LIMITS.values) yield* combined(run.splice(0), resource);
+      run.push(one);
+    }
+    yield* combined(run, resource);
   }
+}
+
+function* combined(run: readonly PartitionChange[], resource: string | undefined): Iterable<Change> {
+  if (run[0] === undefined) return;
+  const keyOf = ({ topic, partition }: PartitionChange) => `${topic.slice(0, AUDIT_LIMITS.characters)}-${partition}`;
+  const olds = run.flatMap((one) => (one.before === undefined ? [] : [[keyOf(one), one.before] as const]));
+  yield {
+    resource: resource ?? `topic:${run[0].topic}`,
+    ...resultOf(run[0].code),
+    before: olds.length === 0 ? undefined : Object.fromEntries(olds),
+    after: Object.fromEntries(run.map((one) => [keyOf(one), one.after])),
+  };
 }

@@ -4,7 +4,7 @@ import { readOwner } from "../../../protocol/security/quotas/alter-validation.js
 import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
 import { readFilter, readRule } from "../api/acl-conversion.js";
 import { quotasIn, storedEntry } from "../quotas/stored-quotas.js";
-import { resultOf, type Change, type ChangeResult } from "./audit-trail.js";
+import { partialResultOf, resultOf, type Change, type ChangeResult } from "./audit-trail.js";
 import { HIDDEN } from "./config-rules.js";
 import type { RequestOf, Rule } from "./rule-types.js";
 
@@ -88,7 +88,6 @@ export const importUsers: Rule<"ImportCredentials"> =
       HIDDEN,
     ]);
     const result = resultOf(response.errorCode);
-    // The response has only the controller's first error, so other users may have been imported.
-    const isPartial = result.outcome === "failed" && result.error !== "UNACCEPTABLE_CREDENTIAL";
-    return userChanges(image, credentials, () => (isPartial ? { ...result, outcome: "unknown" } : result));
+    const isInvalid = result.error === "UNACCEPTABLE_CREDENTIAL"; // checked before any user is imported
+    return userChanges(image, credentials, () => (isInvalid ? result : partialResultOf(response.errorCode)));
   };

@@ -4,13 +4,12 @@ import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { CLUSTER } from "../authorizer.js";
-import { resultOf } from "./audit-trail.js";
+import { partialResultOf, resultOf } from "./audit-trail.js";
 import { settingValues } from "./config-rules.js";
-import { codesIn, merged } from "./partition-changes.js";
+import { merged } from "./partition-changes.js";
 import type { Rule } from "./rule-types.js";
 
-const partitionIn = (image: MetadataImage, topic: string, index: number) =>
-  index < 0 ? null : image.topic(topic)?.partition(index);
+const partitionIn = (image: MetadataImage, topic: string, index: number) => image.topic(topic)?.partition(index);
 
 export const createTopics: Rule<"CreateTopics"> = (request) => {
   if (request.validateOnly) return null;
@@ -55,49 +54,40 @@ export const createPartitions: Rule<"CreatePartitions"> = ({ topics, validateOnl
   };
 };
 
-export const deleteRecords: Rule<"DeleteRecords"> = (request, { image, services }) => {
-  const requested = request.topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, offset }) => {
-      const known = partitionIn(image, topic, partition);
-      const start = known && services.replicas.replica(known.topicId, partition)?.log.start;
-      return { topic, partition, before: start?.toString(), after: offset };
-    }),
-  );
-  return ({ topics = [] }) => {
-    const results = topics.flatMap(({ partitions = [] }) => partitions);
-    return merged(
-      requested.map((one, i) => {
-        const { errorCode: code, lowWatermark = -1n } = results[i] ?? {};
-        return { ...one, code, after: code === 0 ? lowWatermark : one.after };
-      }),
-    );
-  };
+export const deleteRecords: Rule<"DeleteRecords"> = ({ topics }, { image, services }) => {
+  const starts = topics.map(({ name, partitions }) => {
+    const topic = image.topic(name);
+    return topic && partitions.map((one) => services.replicas.replica(topic.id, one.partitionIndex)?.log.start);
+  });
+  return (response) =>
+    merged(topics, ({ name: topic }, { partitionIndex: partition, offset }, t, p) => {
+      const { errorCode: code, lowWatermark = -1n } = response.topics?.[t]?.partitions?.[p] ?? {};
+      return { topic, partition, code, before: starts[t]?.[p]?.toString(), after: code === 0 ? lowWatermark : offset };
+    });
 };
 
 export const reassign: Rule<"AlterPartitionReassignments"> =
-  ({ topics }, { image }) =>
-  (response) => {
-    const result = codesIn(response.responses, response.errorCode);
-    return merged(
-      topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex, replicas }) => ({
-          ...result(name, partitionIndex),
-          before: partitionIn(image, name, partitionIndex)?.replicas.join(),
-          after: replicas?.join() ?? "cancel",
-        })),
-      ),
-    );
-  };
+  (request, { image }) =>
+  (response) =>
+    merged(request.topics, ({ name: topic }, { partitionIndex: partition, replicas }, t, p) => {
+      const code = response.responses?.[t]?.partitions?.[p]?.errorCode;
+      const before = partitionIn(image, topic, partition)?.replicas.join();
+      return { topic, partition, code, before, after: replicas?.join() ?? "cancel" };
+    });
 
-export const moveReplicas: Rule<"AlterReplicaLogDirs"> =
-  ({ dirs }) =>
-  (response) => {
-    const result = codesIn(response.results);
-    return merged(
-      dirs.flatMap(({ path, topics }) =>
-        topics.flatMap(({ name, partitions }) => partitions.map((index) => ({ ...result(name, index), after: path }))),
-      ),
-    );
+export const moveReplicas: Rule<"AlterReplicaLogDirs"> = ({ dirs }) =>
+  function* ({ results = [] }) {
+    const paths = new Map<string, Map<number, string>>(); // the last entry wins, as in the handler
+    for (const { path, topics } of dirs)
+      for (const { name, partitions } of topics) {
+        const known = paths.get(name) ?? new Map<number, string>();
+        paths.set(name, known);
+        for (const partition of partitions) known.set(partition, path);
+      }
+    for (const { topicName: topic = "", partitions = [] } of results)
+      yield* merged([{ partitions }], (_, { partitionIndex: partition = 0, errorCode: code }) => {
+        return { topic, partition, code, after: paths.get(topic)?.get(partition) ?? null };
+      });
   };
 
 export const electLeaders: Rule<"ElectLeaders"> =
@@ -107,25 +97,24 @@ export const electLeaders: Rule<"ElectLeaders"> =
     const election = electionType === 1 ? "unclean" : "preferred";
     if (topics.length === 0 && whole !== 0)
       return [{ resource: `cluster:${CLUSTER}`, ...resultOf(whole), after: { election } }];
-    const partitions = topics.flatMap(({ topic = "", partitionResult = [] }) =>
-      partitionResult.map(({ partitionId: partition = 0, errorCode: code }) => {
-        return { topic, partition, code, before: partitionIn(image, topic, partition)?.leader, after: election };
-      }),
-    );
-    return merged(partitions.filter(({ code }) => code !== errorCode("ELECTION_NOT_NEEDED")));
+    const results = topics.map(({ topic = "", partitionResult: partitions = [] }) => ({ topic, partitions }));
+    return merged(results, ({ topic }, { partitionId: partition = 0, errorCode: code }) => {
+      if (code === errorCode("ELECTION_NOT_NEEDED")) return null;
+      return { topic, partition, code, before: partitionIn(image, topic, partition)?.leader, after: election };
+    });
   };
 
 /** Coordinators send markers for every transaction. Any other sender is ending a transaction by force. */
 export const writeTxnMarkers: Rule<"WriteTxnMarkers"> = ({ markers }, { services, context: { connection } }) => {
   if (connection.principal === NODE || services.peers.linkState(connection) !== "no-peer") return null;
   return function* (response) {
-    for (const [i, { producerId, transactionResult, topics }] of markers.entries()) {
-      const result = codesIn(response.markers?.[i]?.topics);
-      const after = transactionResult ? "commit" : "abort";
-      const partitions = topics.flatMap(({ name, partitionIndexes }) =>
-        partitionIndexes.map((index) => ({ ...result(name, index), after })),
+    for (const [i, { producerId, topics = [] }] of (response.markers ?? []).entries()) {
+      const after = markers[i]?.transactionResult === true ? "commit" : "abort";
+      yield* merged(
+        topics.map(({ name: topic = "", partitions = [] }) => ({ topic, partitions })),
+        ({ topic }, { partitionIndex: partition = 0, errorCode: code }) => ({ topic, partition, code, after }),
+        `producer:${producerId}`,
       );
-      yield* merged(partitions, `producer:${producerId}`);
     }
   };
 };
@@ -134,5 +123,7 @@ export const giveUpPartition: Rule<"GiveUpPartition"> = (request) => {
   const { topic, partition, partitionEpoch, keep, firstNewOffset, corruptOffsets } = request;
   if (partitionEpoch < 0) return null; // only describes the partition
   const after = { partition, keep, firstNewOffset, corruptOffsets };
-  return (response) => [{ resource: `topic:${topic}`, ...resultOf(response.errorCode), after }];
+  // A leader discards corrupt records before it asks the controller, which may still reject the request.
+  const result = corruptOffsets > 0 ? partialResultOf : resultOf;
+  return (response) => [{ resource: `topic:${topic}`, ...result(response.errorCode), after }];
 };

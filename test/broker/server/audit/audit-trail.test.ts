@@ -1,8 +1,9 @@
 /** The audit log's classification of APIs and routes, and its limits. */
 import { expect, test } from "vitest";
 import { PATHS } from "../../../../src/broker/schemas/api/routes.js";
-import { AUDIT_LIMITS, AuditTrail, type Change } from "../../../../src/broker/server/audit/audit-trail.js";
+import { AUDIT_LIMITS, AuditTrail, resultOf, type Change } from "../../../../src/broker/server/audit/audit-trail.js";
 import { AUDIT_RULES, audited } from "../../../../src/broker/server/audit/audited-api-table.js";
+import { settingValues } from "../../../../src/broker/server/audit/config-rules.js";
 import { merged } from "../../../../src/broker/server/audit/partition-changes.js";
 import { openLog } from "../../../../src/platform/host/logging/logger.js";
 import type { Clock } from "../../../../src/platform/world/clock.js";
@@ -88,5 +89,24 @@ test("long values are truncated, and many partitions are split into several even
     { new: { 0: kept, 1: `${kept}…`, "…": 1 } },
   ]);
   const partitions = Array.from({ length: 201 }, (_, partition) => ({ topic: "t", partition, code: 0, after: 1 }));
-  expect(Array.from(merged(partitions), (one) => Object.keys(one.after ?? {}).length)).toEqual([100, 100, 1]);
+  const changes = merged([{ partitions }], (_, one) => one);
+  expect(Array.from(changes, (one) => Object.keys(one.after ?? {}).length)).toEqual([100, 100, 1]);
+});
+
+test("partitions are converted lazily, even if they repeat", () => {
+  let calls = 0;
+  const partitions = Array.from({ length: 1_000 }, () => 0);
+  const [first] = merged([{ partitions }], (_, partition) => ({ topic: "t", partition, code: 0, after: ++calls }));
+  expect([first?.after, calls]).toEqual([{ "t-0": 100 }, 101]);
+});
+
+test("only the logged part of a long setting is validated", () => {
+  const name = "leader.replication.throttled.replicas";
+  const value = `${"100:10,".repeat(1_000)}invalid`;
+  expect(settingValues("topic", [{ name, value }])).toEqual({ [name]: `${"100:10,".repeat(41)}100:10…` });
+});
+
+test("changes with an unknown outcome are never suppressed", async () => {
+  const change = { resource: "topic:t", ...resultOf("REQUEST_TIMED_OUT") };
+  expect(await open().record("a", 2, () => change)).toMatchObject([{ outcome: "unknown" }, { outcome: "unknown" }]);
 });

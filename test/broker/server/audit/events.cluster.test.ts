@@ -151,6 +151,109 @@ test("offset resets are logged, but not the progress of a consumer with manual a
   );
 });
 
+test("a repeated partition is logged with the value that took effect", async () => {
+  const { coordinators } = await ask("FindCoordinator", { coordinatorKeys: ["g"] });
+  const client = await connect("root", coordinators[0]?.nodeId);
+  await ask(
+    "OffsetDelete",
+    { groupId: "g", topics: [{ name: "orders", partitions: [{ partitionIndex: 0 }] }] },
+    client,
+  );
+  expect(logged()).toMatchObject([{ outcome: "applied", old: { "orders-0": "9" }, new: { "orders-0": null } }]);
+  await ask("DeleteGroups", { groupsNames: ["g"] }, client);
+  const topics = [{ topicName: "orders", partitions: [0n, -7n].map((startOffset) => ({ startOffset })) }];
+  await vi.waitUntil(async () => {
+    logged();
+    const { responses } = await ask("AlterShareGroupOffsets", { groupId: "g", topics }, client);
+    return responses[0]?.partitions[0]?.errorCode === 0;
+  }, 10_000);
+  const path = (await ask("DescribeLogDirs", { topics: null })).results[0]?.logDir ?? "";
+  const dirs = ["/missing", path].map((one) => ({
+    path: one,
+    topics: [
+      { name: "orders", partitions: [0] },
+      { name: "none", partitions: [0] },
+    ],
+  }));
+  await ask("AlterReplicaLogDirs", { dirs });
+  expect(logged()).toMatchObject([
+    { outcome: "applied", new: { "orders-0": "0" } },
+    { outcome: "failed", new: { "orders-0": "-7" } },
+    { outcome: "applied", new: { "orders-0": path } },
+    { outcome: "failed", new: { "none-0": path } },
+  ]);
+});
+
+test("a request that may have failed after its first step has an unknown outcome", async () => {
+  const { request, response } = messagesOf("DismissGivenUp");
+  await root.askOwn(request, response, { groupId: "g", partitions: [{ topic: "orders" }, { topic: "none" }] });
+  expect(logged()).toMatchObject([{ outcome: "unknown", new: { "orders-0": "dismissed" } }]);
+});
+
+test("each resource of a partly valid request has its own outcome", async () => {
+  const [names, timeoutMs] = [["none", "mixed"], 10_000];
+  const assignments = [{ partitionIndex: 0, brokerIds: [1] }];
+  await ask("CreateTopics", {
+    timeoutMs,
+    topics: ["?", "mixed"].map((name) => ({ name, numPartitions: -1, replicationFactor: -1, assignments })),
+  });
+  await ask("CreatePartitions", { timeoutMs, topics: names.map((name) => ({ name, count: 2, assignments: null })) });
+  const topics = names.map((name) => ({ name, partitions: [{ partitionIndex: 0, offset: -1n, replicas: [1, 2] }] }));
+  await ask("AlterPartitionReassignments", { timeoutMs, topics });
+  const entity = (entityType: string) => [{ entityType, entityName: "q" }];
+  const ops = [{ key: "producer_byte_rate", value: 5 }];
+  await ask("AlterClientQuotas", { entries: ["?", "user"].map((type) => ({ entity: entity(type), ops })) });
+  const pair = (values: object) => [{ outcome: "failed" }, { outcome: "applied", new: values }];
+  const values = [{ partitions: 1 }, { partitions: 2 }, { "mixed-0": "1,2" }, { producer_byte_rate: 5 }];
+  expect(logged()).toMatchObject(values.flatMap(pair));
+  await expect
+    .poll(() => ask("DeleteRecords", { timeoutMs, topics }).then(() => logged().at(-1)), { timeout: timeoutMs })
+    .toMatchObject({ outcome: "applied", old: { "mixed-0": "0" }, new: { "mixed-0": "0" } });
+});
+
+test("a change is logged even if its client disconnects before the response", async () => {
+  const client = await connect("root");
+  const topics = [{ name: "abandoned", numPartitions: 1, replicationFactor: 1 }];
+  const lost = expect(ask("CreateTopics", { topics, timeoutMs: 10_000 }, client)).rejects.toThrow();
+  setImmediate(() => client.broker.connection.close());
+  await lost;
+  await expect.poll(logged, { timeout: 10_000 }).toMatchObject([{ outcome: "applied", resource: "topic:abandoned" }]);
+});
+
+test("a denied automatic creation is logged", async () => {
+  await ask("CreateAcls", { creations: [{ ...acl, principal: "User:reader", resourceName: "wanted" }] });
+  await ask("Metadata", { topics: [{ name: "wanted" }], allowAutoTopicCreation: true }, reader);
+  expect(logged().at(-1)).toMatchObject({ outcome: "denied", operation: "AutoCreateTopic", resource: "topic:wanted" });
+});
+
+test("invalid names, numbers and codes are logged without failing the request", async () => {
+  for (const name of ["", "__proto__", "%/\n", "x".repeat(32_000)]) {
+    const configs = [name, "retention.ms"].map((key) => ({ name: key, value: name, configOperation: -1 }));
+    const resources = [-1, 2, 4, 16, 32].map((resourceType) => ({ resourceType, resourceName: name, configs }));
+    await ask("IncrementalAlterConfigs", { resources }, reader);
+    const entity = ["user", "client-id"].map((entityType) => ({ entityType, entityName: name }));
+    await ask("AlterClientQuotas", { entries: [{ entity, ops: [{ key: name, value: NaN }] }] }, reader);
+    await ask("CreateAcls", { creations: [{ ...acl, resourceType: -1, principal: name }] }, root);
+    const topics = [{ name: "orders", partitions: [{ partitionIndex: -1 - name.length }] }];
+    await ask("DeleteRecords", { topics }, reader);
+    await ask("OffsetDelete", { groupId: name, topics }, reader);
+    expect(logged().length).toBeGreaterThanOrEqual(8); // the invalid ACL repeats
+  }
+});
+
+test("denied requests with long texts take no quadratic time", async () => {
+  const configs = Array.from({ length: 30 }, () => ({ name: "retention.ms", value: `1${" ".repeat(32_000)}1` }));
+  const topics = Array.from({ length: 50_000 }, () => ({ name: "t" }));
+  for (const send of [
+    () => ask("CreateTopics", { topics: [{ name: "t", configs }] }, reader),
+    () => ask("OffsetDelete", { groupId: "g".repeat(32_000), topics }, reader),
+  ]) {
+    const before = process.cpuUsage(); // the brokers run in this process
+    await send();
+    expect.soft(process.cpuUsage(before).user / 1_000).toBeLessThan(1_500);
+  }
+});
+
 test("each remaining kind of denied change is logged once", async () => {
   const [name, groupId, partitions] = ["orders", "g", [{ partitionIndex: 0 }]];
   const expected: object[] = [];
