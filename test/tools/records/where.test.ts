@@ -85,10 +85,12 @@ test("the hint names a field until a record has it", () => {
 });
 
 test.each([
-  ["value.a = 1", "9: unexpected"],
-  ["value.a and value.b", "9: unexpected 'and'"],
+  ["value.a = 1", "9: unexpected '=': use =="],
+  ["value.a and value.b", "9: unexpected 'and': use &&"],
+  ["(value.a OR value.b)", "10: unexpected 'OR': use \\|\\|"],
+  ['status == "FAILED"', "1: unknown name status: write value.status for a field, or use one of key"],
   ["value.a >", "10: unexpected end"],
-  ["value.a == FAILED", "12: unknown name"],
+  ["value.a == FAILED", '12: unknown name FAILED: .* or "FAILED" for text'],
   ['headers.trace-id == "a"', "15: a name with a dash"],
   ['key.matches("(a+)+$")', "5: .* not supported"],
   ['timestamp > "yesterday"', "13: expected a time"],
@@ -99,6 +101,13 @@ test.each([
   [`${"(".repeat(40)}true${")".repeat(40)}`, "\\d+: exceeded"],
 ])("%s is rejected with a position and an example", (text, reason) => {
   expect(() => filterOf(text)).toThrow(new RegExp(`position ${reason}[^]*\\^\\nExample`));
+});
+
+test("an error shows a short expression in full, and marks where a long one is truncated", () => {
+  expect(() => filterOf('status == "FAILED"')).toThrow('\n  status == "FAILED"\n  ^\n');
+  expect(() => filterOf('value.status == "FAILED" and value.total > 100')).toThrow(
+    `\n  …atus == "FAILED" and value.total >…\n${" ".repeat(20)}^\n`,
+  );
 });
 
 test("the size of an expression is limited", () => {

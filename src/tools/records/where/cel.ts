@@ -22,6 +22,7 @@ export class InvalidExpression extends Error {
 
 const LIMITS = { maxDepth: 32, maxAstNodes: 1_000 };
 const REASON_MAX_LENGTH = 200;
+const SQL_OPERATORS = new Map(Object.entries({ "=": "==", and: "&&", or: "||" }));
 
 function library(): typeof Cel {
   try {
@@ -43,10 +44,12 @@ export function syntaxTree(text: string): Node {
     const position = error.range?.start ?? text.length;
     // The library names token types, or the last character of an unexpected word.
     const found = /^(\w+|\S)/u.exec(text.slice(position))?.[0] ?? "end";
+    const operator = SQL_OPERATORS.get(found.toLowerCase());
+    const advice = operator === undefined ? "" : `: use ${operator}`;
     const isUnexpected = /^(Unexpected|Expected)/.test(error.summary);
     const reason = error.summary.replace(/^./, (first) => first.toLowerCase());
     throw new InvalidExpression(
-      isUnexpected ? `unexpected ${position < text.length ? `'${found}'` : found}` : reason,
+      isUnexpected ? `unexpected ${position < text.length ? `'${found}'` : found}${advice}` : reason,
       position,
     );
   }

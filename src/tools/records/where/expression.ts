@@ -82,12 +82,7 @@ export class Expression {
       }
       case "id":
         if (names.includes(node.args)) return (scope) => scope(node.args);
-        throw new InvalidExpression(
-          /\w-$/.test(node.input.slice(0, node.start))
-            ? 'a name with a dash needs brackets, as in headers["trace-id"]'
-            : `unknown name ${node.args}: put text in quotes, or use one of ${names.join(", ")}`,
-          node.start,
-        );
+        throw new InvalidExpression(unknownName(node.args, node.input.slice(0, node.start), names), node.start);
       case ".":
         return applied(([parent]) => fieldOf(parent, node.args[1]), [compile(node.args[0])]);
       case "[]":
@@ -170,6 +165,13 @@ function applied(operation: Operation, operands: readonly Evaluate[]): Evaluate 
     const values = operands.map((one) => one(scope));
     return values.find((one) => one instanceof Failure) ?? operation(values);
   };
+}
+
+/** Suggests quotes only where text is likely, because a quoted field name is valid and silently matches nothing. */
+function unknownName(name: string, before: string, names: readonly string[]): string {
+  if (/\w-$/.test(before)) return 'a name with a dash needs brackets, as in headers["trace-id"]';
+  const asText = /([=[]|\.\w+\()\s*$/.test(before) ? ` or "${name}" for text` : "";
+  return `unknown name ${name}: write value.${name} for a field${asText}, or use one of ${names.join(", ")}`;
 }
 
 function checkLiteral(node: Node, convert: (value: unknown) => unknown): void {

@@ -12,8 +12,8 @@ import { InvalidExpression } from "./cel.js";
 import { Expression, Undecided } from "./expression.js";
 
 const EXAMPLE = 'value.status == "FAILED" && value.total > 100';
-/** How many characters an error shows on each side of its position. */
-const EXCERPT_LENGTH = 16;
+/** How many characters an error shows around its position. A longer line would wrap on a phone. */
+const EXCERPT_LENGTH = 34;
 
 /** The limits for one record. */
 export interface FilterLimits {
@@ -64,9 +64,7 @@ export class RecordFilter {
     } catch (error) {
       if (!(error instanceof InvalidExpression)) throw error;
       const { message, position } = error;
-      const from = Math.max(0, position - EXCERPT_LENGTH);
-      const excerpt = text.slice(from, position + EXCERPT_LENGTH).replace(/\s/g, " ");
-      const pointer = `  ${excerpt}\n  ${" ".repeat(position - from)}^`;
+      const pointer = excerptAt(text, position);
       throw new UsageError(`invalid filter at position ${position + 1}: ${message}\n${pointer}\nExample: ${EXAMPLE}`);
     }
   }
@@ -97,6 +95,14 @@ export class RecordFilter {
       return false;
     }
   }
+}
+
+function excerptAt(text: string, position: number): string {
+  const from = Math.max(0, Math.min(position - EXCERPT_LENGTH / 2, text.length - EXCERPT_LENGTH));
+  const end = from + EXCERPT_LENGTH;
+  const before = (from > 0 ? "…" : "") + text.slice(from, position);
+  const after = text.slice(position, end) + (end < text.length ? "…" : "");
+  return `  ${(before + after).replace(/\s/g, " ")}\n  ${" ".repeat(before.length)}^`;
 }
 
 /** The last of repeated headers counts, as with `lastHeader` in Kafka's client. */
