@@ -171,6 +171,10 @@ export function recordsTests(stage: Stage): void {
     await filter(where);
     await cells().toEqual(["order.failed", '{"status":"FAILED","id":9007199254740993}']);
     await button(page, "Columns").click();
+    const visibleRows = await page.evaluate<number>(`
+      parseFloat(getComputedStyle(document.querySelector(".record-choices")).maxHeight) /
+        document.querySelector(".record-choices label").getBoundingClientRect().height`);
+    expect(visibleRows % 1, "a long list of fields ends in half a row").toBeCloseTo(0.5, 1);
     for (const path of ["value.type", "value.data", "value.data.id", 'headers["trace-id"]'])
       await page.getByLabel(path, { exact: true }).click();
     await stage.checkAccess(page);
