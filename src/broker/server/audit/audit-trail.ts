@@ -121,6 +121,7 @@ export class AuditTrail {
     this.#logger.info({ event: "audit", ...fields }, "administrative change");
     if (outcome !== "applied" || !resource.startsWith("topic:")) return;
     const settings = operation.endsWith("AlterConfigs") ? Object.keys(fields.new ?? {}) : [];
+    if (isPlacement(operation, settings)) return;
     this.world.events.noteLatestOfTopic(resource.slice("topic:".length), {
       kind: "topic-changed",
       ...who,
@@ -150,6 +151,12 @@ export class AuditTrail {
       if (count > 0) this.#logger.info({ event: "audit-suppressed", ...fields, count }, "audit events suppressed");
     this.#budgets.clear();
   }
+}
+
+/** A scheduled balance must not replace a person as the last to change a topic. */
+function isPlacement(operation: string, settings: readonly string[]): boolean {
+  if (settings.length > 0) return settings.every((name) => name.endsWith(".replication.throttled.replicas"));
+  return ["AlterPartitionReassignments", "AlterReplicaLogDirs", "ElectLeaders"].includes(operation);
 }
 
 function bounded(values: Values): Values {

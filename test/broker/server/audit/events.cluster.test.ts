@@ -95,6 +95,18 @@ test("any broker explains who changed a topic, but only with DESCRIBE on the clu
   );
 });
 
+test("a reassignment and its throttle are logged, but do not replace a topic's last change", async () => {
+  await ask("IncrementalAlterConfigs", settings("80000"));
+  const configs = [{ name: "leader.replication.throttled.replicas", value: "0:1" }];
+  await ask("IncrementalAlterConfigs", { resources: [{ resourceType: 2, resourceName: "orders", configs }] });
+  const replicas = (await ask("Metadata", { topics: [{ name: "orders" }] })).topics[0]?.partitions[0]?.replicaNodes;
+  const partitions = [{ partitionIndex: 0, replicas: replicas ?? [] }];
+  await ask("AlterPartitionReassignments", { topics: [{ name: "orders", partitions }] });
+  expect(logged()).toMatchObject(Array.from({ length: 3 }, () => ({ outcome: "applied" })));
+  const { timeline } = await explainPartition(root, { topic: "orders", partition: 0 });
+  expect(JSON.stringify(timeline)).toContain("(IncrementalAlterConfigs: retention.ms)");
+});
+
 test("an automatic creation and a deletion by id name the topic", async () => {
   const topicId = await vi.waitUntil(async () => {
     const [topic] = (await ask("Metadata", { topics: [{ name: "auto" }], allowAutoTopicCreation: true })).topics;
