@@ -30,6 +30,9 @@ gateway.networking.k8s.io/{{ .Values.listeners.external.gateway.routeVersion | d
 {{- if not (contains "SSL" $external.protocol) -}}
 {{- fail "listeners.external.protocol: a TLSRoute selects the broker by the TLS server name: set SASL_SSL, or SSL with tls.clientAuth=required" -}}
 {{- end -}}
+{{- if ne (include "kontiki.clientAuthentication" . | fromJson).external "required" -}}
+{{- fail "listeners.external.protocol: anyone who can reach the Gateway could connect anonymously: set SASL_SSL, or set tls.clientAuth=required and do not override it in `config`" -}}
+{{- end -}}
 {{- if not $gateway.parentRefs -}}
 {{- fail "listeners.external.gateway.parentRefs: specify a Gateway with a TLS passthrough listener, such as [{name: kafka}]; see docs/operate/kubernetes-gateway.md" -}}
 {{- end -}}

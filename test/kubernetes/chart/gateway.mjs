@@ -11,7 +11,12 @@ import { helm, MAJORS } from "./tools.mjs";
 
 const VALUES = "ci/external-gateway.yaml";
 const GROUP = "gateway.networking.k8s.io";
+const SSL = "listeners.external.protocol=SSL";
 const REJECTED = [
+  [SSL, /could connect anonymously/],
+  [`${SSL},listeners.internal.protocol=SSL`, /could connect anonymously/],
+  [`${SSL},tls.clientAuth=requested`, /could connect anonymously/],
+  [String.raw`${SSL},tls.clientAuth=required,config.listener\.name\.external\.ssl\.client\.auth=none`, /anonymously/],
   ["listeners.external.protocol=SASL_PLAINTEXT", /TLS server name: set SASL_SSL/],
   ["listeners.external.protocol=PLAINTEXT", /TLS server name: set SASL_SSL/],
   ["listeners.external.protocol=", /port 9094 would accept unauthenticated connections/],
@@ -97,7 +102,7 @@ export async function checkGateway({ check, chart, objectsOf, rendered }) {
     await Promise.all(REJECTED.map(([pair, advice]) => assert.rejects(objectsWith("--set", pair), advice)));
   });
 
-  await check("TLSRoutes require their names in the certificate, and warn without authentication", async () => {
+  await check("TLSRoutes require their names in the certificate", async () => {
     const signer = authority();
     const secretFor = (labels) => {
       const pem = signer.sign(
@@ -114,7 +119,6 @@ export async function checkGateway({ check, chart, objectsOf, rendered }) {
     };
     signer.remove();
     const api = await apiServer({ secrets });
-    const OPEN = "listeners.external.protocol=SSL";
     try {
       for (const [i, [values, expected]] of [
         ["wildcard,broker.replicas=2", /^ {2}b101\.kafka\.example\.com$/m],
@@ -122,8 +126,7 @@ export async function checkGateway({ check, chart, objectsOf, rendered }) {
         ["listed,broker.replicas=2", /not valid for b101\.kafka\.example\.com/],
         ["parent", /not valid for b0\.kafka\.example\.com/],
         [String.raw`parent,config.listener\.name\.external\.ssl\.keystore\.location=/own`, /must resolve/],
-        [`wildcard,${OPEN}`, /port 9094: listeners.external accepts clients as User:ANONYMOUS/],
-        [`wildcard,${OPEN},listeners.internal.protocol=SSL`, /WARNING: anyone who can reach the Gateway/],
+        [`wildcard,${SSL},tls.clientAuth=required`, /must resolve/],
       ].entries()) {
         const options = [...release, ...api.options, `--set=tls.existingSecret=${values}`];
         assert.match(await helm(MAJORS[i % 2], "install", ...options).catch(({ message }) => message), expected);
