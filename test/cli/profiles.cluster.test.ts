@@ -37,6 +37,7 @@ test("a profile is used whole or not at all, and changes name it", async () => {
   const add = `kontiki profile add prod --bootstrap ${prod.bootstrapServers} --command-config client`;
   const added = await run(`${add} && rm client && kontiki profile use prod && kontiki profile list --json`);
   expect(added).toMatchObject({ code: 0, err: "" });
+  expect(added.out).toContain('"user": "alice"');
   expect(added.out).not.toContain("cret");
   expect([file, join(file, "..")].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
   const err = `note: using profile prod (${prod.bootstrapServers})\n`;
@@ -91,6 +92,25 @@ test("add makes paths absolute, and rejects unsafe and existing names", async ()
   expect(readFileSync(file, "utf8")).toContain(join(home, "ca.pem"));
   expect((await add("prod")).err).toContain("--force");
   expect((await add("../prod")).err).toContain("invalid profile name");
+  const elsewhere = await run("cd kontiki; kontiki profile add other --command-config ../client");
+  expect(elsewhere.err).toContain("ca.pem does not exist; paths are relative to the working directory");
+});
+
+test("a connection error names the profile, and advice for an administrator does not", async () => {
+  const prod = await cluster({
+    nodes: 1,
+    users: { alice: "secret" },
+    settings: { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" },
+  });
+  const { run, home } = shell();
+  const login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=alice\n";
+  writeFileSync(join(home, "client"), `${login}sasl.password=secret`);
+  await run(`kontiki profile add prod --bootstrap ${prod.bootstrapServers} --command-config client`);
+  const { out } = await run("kontiki profile use prod; kontiki topics create a b");
+  expect(out).toContain("error: cannot create topic a:");
+  expect(out).toContain(`--operation create --bootstrap ${prod.bootstrapServers}"`);
+  await prod.close();
+  expect((await run("kontiki topics list")).err).toContain("you meant to use profile prod");
 });
 
 test("a saved password is read back unchanged", () => {

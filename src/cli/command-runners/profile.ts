@@ -6,7 +6,7 @@ import { environment, homePath } from "../../platform/host/process/args-env-stdi
 import type { CommandResult } from "../../tools/common/command-result.js";
 import { registryAddress } from "../../tools/schemas/http-transport.js";
 import { noteUnusedSettings } from "../connect/apply-client-config-file.js";
-import { parseClientFile } from "../connect/client-config.js";
+import { parseClientFile, userOf } from "../connect/client-config.js";
 import { authorityIn } from "../connect/open-schema-registry.js";
 import { isNodeFile } from "../connect/options-from-node-config.js";
 import { openProfile, profileText, readSettingsFile, REGISTRY_CA, REGISTRY_URL } from "../connect/profile-file.js";
@@ -68,9 +68,15 @@ export function list(): CommandResult {
   const data = [...names].map((name) => ({ name, current: name === current, ...summaryOf(name) }));
   noteVariables();
   if (data.length === 0) return { text: 'no profiles; "kontiki profile add --help" shows how to add one', data };
-  const rows = data.map((one) => [one.current ? "*" : "", one.name, one.bootstrap ?? "-", one.protocol ?? "-"]);
+  const rows = data.map((one) => [
+    one.current ? "*" : "",
+    one.name,
+    one.bootstrap ?? "-",
+    one.protocol ?? "-",
+    one.user ?? "-",
+  ]);
   const errors = data.flatMap(({ error }) => (error === null ? [] : `note: ${error}`));
-  return { text: [table(["CURRENT", "PROFILE", "BROKERS", "PROTOCOL"], rows), ...errors].join("\n"), data };
+  return { text: [table(["CURRENT", "PROFILE", "BROKERS", "PROTOCOL", "USER"], rows), ...errors].join("\n"), data };
 }
 
 function summaryOf(name: string) {
@@ -79,10 +85,11 @@ function summaryOf(name: string) {
     return {
       bootstrap,
       protocol: clientFile.values.get("security.protocol")?.toUpperCase() || "PLAINTEXT",
+      user: userOf(clientFile),
       error: null,
     };
   } catch (error) {
-    return { bootstrap: null, protocol: null, error: errorMessage(error) };
+    return { bootstrap: null, protocol: null, user: null, error: errorMessage(error) };
   }
 }
 

@@ -159,7 +159,25 @@ function tlsOf(settings: ClientSettings, wrong: Wrong): ClientSecurity["tls"] {
     return tlsIdentity((name) => tlsValue(settings, name));
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
-    throw new SettingsError(error.message.replace(/\bssl(\.[a-z]+)+/g, (name) => settings.spelling(name)));
+    const message = error.message.replace(/\bssl(\.[a-z]+)+/g, (name) => settings.spelling(name));
+    const isRelative = /: file (?![/\\~]|\w:).* does not exist$/.test(message);
+    const advice = "; paths are relative to the working directory, not to the client file: use an absolute path";
+    throw new SettingsError(isRelative ? message + advice : message);
+  }
+}
+
+/** Returns the SASL user, or null if there is none or the login is incomplete. Reads no certificates. */
+export function userOf({ values }: ClientSettings): string | null {
+  if (!/^SASL_/i.test(values.get("security.protocol") ?? "")) return null;
+  try {
+    const login = readLogin(
+      (name) => values.get(name) || null,
+      (text) => new UsageError(text),
+    );
+    return "user" in login ? login.user : null;
+  } catch (error) {
+    if (error instanceof UsageError) return null;
+    throw error;
   }
 }
 

@@ -3,6 +3,7 @@ import { faultText, type FaultFormatter } from "../../client/cluster/connection-
 import type { BrokerFault } from "../../client/cluster/request-failure-causes.js";
 import type { ClientSecurity } from "../../client/cluster/single-broker-client.js";
 import type { LoginRejection } from "../../client/connection/sasl-login.js";
+import { commandTarget } from "../../platform/host/process/command-target.js";
 
 /** The names of the options that specify a cluster. */
 export interface OptionNames {
@@ -20,7 +21,9 @@ export function commandWording(security: ClientSecurity | undefined, options = U
   return (fault, aim) => {
     if (fault.code === "advertised") return faultText(fault, aim);
     if (fault.code !== "no-broker") return advised(fault);
-    const question = `no broker is responding; check that the cluster is running and that ${options.bootstrap} is correct`;
+    const profile = options.bootstrap === USUAL_OPTIONS.bootstrap ? commandTarget().label : null;
+    const target = profile === null ? `${options.bootstrap} is correct` : `you meant to use ${profile}`;
+    const question = `no broker is responding; check that the cluster is running and that ${target}`;
     return [question, ...fault.attempts.map(advised)].join("\n  ");
   };
 }

@@ -14,7 +14,9 @@ export async function forEachTopic(
       results.push(await run(name));
     } catch (error) {
       if (!(error instanceof UserError) || error instanceof UsageError) throw error;
-      results.push({ text: `error: ${name}: ${error.message}`, data: { name, error: error.message }, exitCode: 1 });
+      const isNamed = `${error.message} `.replace(/[:;,]/g, " ").includes(`topic ${name} `);
+      const text = `error: ${isNamed ? "" : `${name}: `}${error.message}`;
+      results.push({ text, data: { name, error: error.message }, exitCode: 1 });
     }
   }
   const texts = results.map(({ text }) => text);

@@ -31,8 +31,9 @@ export function aimedAt(bootstrap: string, command: string): string {
 export function withBootstrap(bootstrap: string, command: string): string {
   const head = BEFORE_NAMES.exec(command)?.[0] ?? command;
   if (/ --(bootstrap|profile|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
-  // `kontiki revive` acts on this machine, and has no --profile.
-  const options = head.startsWith("kontiki revive") ? null : commandTarget().optionsFor(bootstrap);
+  // `kontiki revive` acts on this machine, and has no --profile. `acls add` is advice for an administrator, and would
+  // fail with the denied user's profile.
+  const options = /^kontiki (revive|acls add)/.test(head) ? null : commandTarget().optionsFor(bootstrap);
   return `${head} ${options ?? `--bootstrap ${quoted(bootstrap)}`}${command.slice(head.length)}`;
 }
 
