@@ -50,7 +50,7 @@ export interface Move extends PlacedPartition {
 export const MAX_DISK_USAGE = 0.8;
 /** Partitions up to this size, and leaders up to this rate, have no weight and are balanced by count. */
 const SMALL_BYTES = 1024 ** 2;
-const QUIET_BYTES_PER_SECOND = 10 * 1024;
+export const QUIET_BYTES_PER_SECOND = 10 * 1024;
 
 /**
  * The bytes that a disk can take before it exceeds its usage limit by the fraction `extra`, or comes so close to its

@@ -15,6 +15,7 @@ import {
   type Move,
   type PlacedPartition,
   type Planned,
+  QUIET_BYTES_PER_SECOND,
 } from "./cluster-model.js";
 import { evenOutCounts, evenOutWeights, type Item, minBy, type Rules, sumOf } from "./even-out.js";
 
@@ -116,14 +117,19 @@ export function planMoreReplicas(
   return model.endStage();
 }
 
+/** The brokers that can hold a partition after a drain. A broker that is down keeps its replicas. */
+export const possibleHolders = (
+  { replicas }: PlacedPartition,
+  candidates: readonly CandidateBroker[],
+  leaving: ReadonlySet<number>,
+): number[] => [...new Set([...candidates.map(({ id }) => id), ...replicas.filter((id) => !leaving.has(id))])];
+
 function checkReplicationFactors(
   concerned: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
   leaving: ReadonlySet<number>,
 ): void {
-  const able = ({ replicas }: PlacedPartition) => [
-    ...new Set([...candidates.map(({ id }) => id), ...replicas.filter((id) => !leaving.has(id))]),
-  ]; // a broker that is down keeps its replicas
+  const able = (one: PlacedPartition) => possibleHolders(one, candidates, leaving);
   const wide = concerned.filter((one) => one.replicas.length > able(one).length);
   if (wide.length === 0) return;
   const [first = wide[0]] = [...wide].sort((a, b) => b.replicas.length - a.replicas.length);
@@ -210,11 +216,32 @@ export function* planBalanceStages(
     do repairRacks(model);
     while (evenOutWeights(stored, copies) || evenOutCounts(stored, copies, evensLeaders));
     while (evenOutWeights(led, elections));
-    evenOutCounts(led, elections);
+    const hasMoves = model.partitions.some(({ before, replicas }) => replicas.some((id, i) => id !== before[i]));
+    if (hasMoves || hasLeaderSurplus(model)) evenOutCounts(led, elections);
     const moves = model.endStage();
     if (moves.length === 0) return;
     yield moves;
   }
+}
+
+/**
+ * The dead band for leader counts. Estimates drift across the limit for quiet partitions between runs, so a surplus
+ * must hold with half and with twice that limit, unless the traffic is uneven in the same direction.
+ */
+function hasLeaderSurplus({ partitions, candidates }: ClusterModel): boolean {
+  const rateOf = ({ given }: Planned) => given.traffic ?? 0;
+  const brokers = candidates.map(({ id }) => {
+    const led = partitions.filter(({ replicas }) => replicas[0] === id);
+    const upTo = (factor: number) => led.filter((one) => rateOf(one) <= factor * QUIET_BYTES_PER_SECOND);
+    return { id, count: led.length, rate: sumOf(led, rateOf), quiet: upTo(0.5), maybeQuiet: upTo(2) };
+  });
+  return brokers.some((from) =>
+    brokers.some((to) => {
+      if (from.count - to.count < 2) return false;
+      if (from.rate * (1 - TRAFFIC_BAND) > to.rate * (1 + TRAFFIC_BAND)) return true;
+      return from.quiet.length - to.maybeQuiet.length >= 2 && from.quiet.some((one) => one.replicas.includes(to.id));
+    }),
+  );
 }
 
 /** The first stage of `planBalanceStages`: the moves that fit on the disks as they are. */

@@ -216,3 +216,25 @@ test("20,000 partitions are planned for 30 brokers in seconds, and keep their ra
   expect(Math.max(...range(30).map((id) => on(held, id).length))).toBeLessThan(2_400);
   expect(held.every(({ replicas }) => new Set(replicas.map((id) => id % 3)).size === 3)).toBe(true);
 });
+
+test("a second run moves no leader if traffic estimates drift across the limit for quiet partitions", () => {
+  const brokers = range(5).map((id) => ({ id, rack: null, disk: null }));
+  for (const seed of range(100)) {
+    const random = seeded(seed);
+    const start = partitions(30, (i) => [0, ...range(5).map((id) => (id + (i < 5 ? i : i % 2)) % 5)]).map((one, i) => ({
+      ...one,
+      traffic: i < 5 ? 1e6 : random() * (i < 12 ? 1_000 : 20_000),
+    }));
+    const moved = new Map(planBalance(start, brokers).map((move) => [move.partition, move]));
+    expect(moved.size).toBeGreaterThan(0);
+    const later = start.map((one) => ({ ...(moved.get(one.partition) ?? one), traffic: one.traffic * 0.85 }));
+    expect(planBalance(later, brokers), `seed ${seed}`).toEqual([]);
+  }
+  for (const traffic of [0, 9_000])
+    expect(
+      planBalance(
+        partitions(10, () => [0, ...range(5)]).map((one) => ({ ...one, traffic })),
+        brokers,
+      ),
+    ).toHaveLength(8);
+});
