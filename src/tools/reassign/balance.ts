@@ -49,8 +49,8 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
       reassigning: moving.size,
       skipped: skipped.length,
     };
-    const notes = `${unrepairedNote(unrepaired)}${excludedNotes(cluster, seen)}${movingNote([...moving])}`;
-    const what = amountText(moves);
+    const notes = `${unrepairedNote(unrepaired)}${excludedNotes(cluster, seen)}${movingNote(cluster, [...moving])}`;
+    const [what, verb] = [amountText(moves), isLeadersOnly(moves) ? "change" : "move"];
     const balanced = "balanced, as far as racks, partition sizes and disk space allow";
     if (planned.length === 0) {
       if (!options.dryRun) await clearThrottles(cluster);
@@ -68,9 +68,11 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
       ]);
       const reordered = moves.filter((one) => newReplicas(one) === 0).length;
       const leaders =
-        reordered === 0 ? "" : `, and ${counted(reordered, "partition")} would only get another preferred leader`;
+        reordered === 0 || isLeadersOnly(moves)
+          ? ""
+          : `, and ${counted(reordered, "partition")} would only get another preferred leader`;
       const list = table(["TOPIC", "PARTITION", "NOW", "THEN", "TO COPY"], rows);
-      return { text: `${list}\n\n${usageTable}\n${what} would move${leaders}${notes}`, data };
+      return { text: `${list}\n\n${usageTable}\n${what} would ${verb}${leaders}${notes}`, data };
     }
     const changed = moves.filter((one) => one.replicas[0] !== one.before[0]);
     const leaders = new Map(changed.map((one) => [partitionKey(one), one.replicas[0]]));
@@ -82,17 +84,28 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
         : `brokers ${candidates.map(({ id }) => id).join(", ")} are ${balanced}`;
     const unelected =
       election.exitCode === 0 ? "" : `\nnote: some leaders were not elected: run "${cluster.aim(ELECT_LEADERS)}"`;
-    return { text: `${usageTable}\n${what} moved: ${outcome}${notes}${unelected || (await skewNote(cluster))}`, data };
+    return {
+      text: `${usageTable}\n${what} ${verb}d: ${outcome}${notes}${unelected || (await skewNote(cluster))}`,
+      data,
+    };
   });
 }
 
 const newReplicas = ({ before, replicas }: Move) => replicas.filter((id) => !before.includes(id)).length;
+const isLeadersOnly = (moves: readonly Move[]) => moves.length > 0 && sumOf(moves, newReplicas) === 0;
 const amountText = (moves: readonly Move[]) =>
-  `${counted(sumOf(moves, newReplicas), "replica")} (${sizeText(sumOf(moves, toMove))})`;
+  isLeadersOnly(moves)
+    ? counted(moves.length, "preferred leader")
+    : `${counted(sumOf(moves, newReplicas), "replica")} (${sizeText(sumOf(moves, toMove))})`;
 
 /** @returns the moves that were made */
 async function execute(cluster: ClusterClient, stages: readonly (readonly Move[])[], options: BalanceOptions) {
-  if (stages.length > 0) options.note?.(`moving ${amountText(stages.flat())}`);
+  const all = stages.flat();
+  if (isLeadersOnly(all)) options.note?.(`changing ${amountText(all)}, which copies no data`);
+  else if (all.length > 0) {
+    options.warn?.(`after Ctrl-C, started moves continue. ${resumeHint(cluster)}`);
+    options.note?.(`moving ${amountText(all)}`);
+  }
   const made: (readonly Move[])[] = [];
   for (const stage of stages) {
     const started = await reassignCurrent(cluster, stage, options);
@@ -102,9 +115,13 @@ async function execute(cluster: ClusterClient, stages: readonly (readonly Move[]
   return made.flat();
 }
 
-function movingNote(moving: readonly TopicPartition[]): string {
+/** Unlike a drain, a balance cannot tell its own moves from those of others, so it does not take them over. */
+const resumeHint = (cluster: ClusterClient) =>
+  `When the moves end, run the command again to finish and remove its throttle. For another --throttle, first cancel them with "${cluster.aim("kontiki topics move TOPIC --cancel")}"`;
+
+function movingNote(cluster: ClusterClient, moving: readonly TopicPartition[]): string {
   if (moving.length === 0) return "";
-  return `\nnote: a reassignment of ${someNames(moving.map(partitionKey), 3)} is still in progress, and counts as complete here`;
+  return `\nnote: a reassignment of ${someNames(moving.map(partitionKey), 3)} is still in progress, and counts as complete here. ${resumeHint(cluster)}`;
 }
 
 /** Until a full disk has deleted its moved replicas, another run would count them as other files and move more. */

@@ -17,7 +17,7 @@ import { brokerConfigs } from "../cluster/fetch-broker-configs.js";
 import type { CommandResult } from "../common/command-result.js";
 import { type ClusterState, clusterState } from "./cluster-state.js";
 import { withTraffic } from "./partition-traffic.js";
-import { type Move, planDrain } from "./placement.js";
+import { type Move, planDrain, possibleHolders } from "./placement.js";
 import { beforeOf, cancelReassignment, reassignCurrent, type ReassignOptions } from "./reassign.js";
 import { alterSettings, clearThrottles } from "./throttle.js";
 import { usageReport } from "./usage-report.js";
@@ -34,6 +34,8 @@ const KNOWN_MS = 10_000;
 const LOOK_MS = 500; // each poll sends DescribeLogDirs to every broker
 /** The maximum number of rounds for moving replicas that were assigned to the brokers during the drain. */
 const ROUNDS = 10;
+const INTERRUPT_HINT =
+  "after Ctrl-C, started moves continue. Run the command again to finish and remove its throttle, with another --throttle to change the speed, or with --cancel";
 
 /** @throws UserError before any change if the other brokers lack capacity for the replicas */
 export async function drainBrokers(
@@ -81,6 +83,7 @@ export async function drainBrokers(
         throw new UserError(
           `new replicas keep appearing on ${named("broker", ids)}: ${someNames(moves.map(partitionKey))}`,
         );
+      if (round === 0 && wait) options.warn?.(INTERRUPT_HINT);
       if (round === 0) note(`moving ${counted(moves.length, "partition")} off ${named("broker", ids)}`);
       const started = await reassignCurrent(cluster, moves, options);
       if (!wait && started.length === moves.length)
@@ -113,6 +116,15 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
   // A broker that does not respond may have a full disk.
   const responding = brokers.filter(({ isUp, isDegraded, disk }) => isUp && !(isDegraded && disk === null));
   const candidates = responding.filter(({ id, isCordoned }) => !isCordoned && !leaving.has(id));
+  const down = brokers.filter((one) => !responding.includes(one) && !leaving.has(one.id)).map(({ id }) => id);
+  const stuck = touched.filter((one) => possibleHolders(one, candidates, leaving).length < one.replicas.length);
+  if (down.length > 0 && stuck.length > 0) {
+    const state =
+      down.length === 1 ? "is down or does not respond: start it" : "are down or do not respond: start them";
+    throw new UserError(
+      `too few brokers are available for ${someNames(stuck.map(partitionKey), 3)}, and ${named("broker", down)} ${state} or add a broker, and run the command again`,
+    );
+  }
   const planned = planDrain(partitions, candidates, leaving, brokers);
   const replanned = new Set(planned.map(partitionKey));
   const seen = new Map(touched.map((one) => [partitionKey(one), one]));

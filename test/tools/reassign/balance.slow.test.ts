@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
+import { configValues } from "../../../src/client/admin/configs.js";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
 import { reassign, type ReassignOptions } from "../../../src/tools/reassign/reassign.js";
@@ -51,7 +52,9 @@ test("busy partitions get different leaders without a copy, but not while a brok
   stage.cluster.node(3).start();
   await stage.inSync();
   await stage.until("broker 3 is ready", () => stage.isReady(3));
-  expect(await run(balanceBrokers)).toMatchObject({ data: { replicas: 0 } });
+  const { data, text } = await run(balanceBrokers);
+  expect(data).toMatchObject({ replicas: 0 });
+  expect(text).toMatch(/^\d preferred leaders? changed: /m);
   expect(leaders().size).toBe(2);
   expect((await run(balanceBrokers)).data).toMatchObject({ moves: [] });
 });
@@ -128,4 +131,34 @@ test("a drain onto nearly full disks names the option with which it completes", 
   await expect(run((client) => drainBrokers(client, [1]))).rejects.toThrow("--max-disk-usage");
   await run((client) => drainBrokers(client, [1], { maxDiskUsage: 95 }));
   expect(holders().sort()).toEqual(["2", "3"]);
+});
+
+test("a drain that needs a stopped broker advises starting it, and then succeeds", async () => {
+  const { stage, run } = await skewed(2);
+  const drain = () => run((client) => drainBrokers(client, [2]));
+  stage.cluster.node(3).stop();
+  await stage.until("broker 3 has stopped", () => !stage.cluster.node(3).isUp);
+  await expect(drain()).rejects.toThrow("broker 3 is down or does not respond: start it");
+  stage.cluster.node(3).start();
+  await stage.inSync();
+  await stage.until("broker 3 is ready", () => stage.isReady(3));
+  expect((await drain()).text).toContain("broker 2 is drained");
+});
+
+test.each([false, true])("a balance removes the throttle of abandoned moves (cancelled: %s)", async (cancel) => {
+  const { stage, run, execute } = await planned();
+  const name = "leader.replication.throttled.replicas";
+  const throttled = async () =>
+    (await run((client) => configValues(client, "topic", ["t"], [name]))).get("t")?.get(name) ?? "";
+  await execute({ throttle: 100_000, wait: false });
+  expect((await run((client) => balanceBrokers(client, { dryRun: true }))).text).toContain(
+    "topics move TOPIC --cancel",
+  );
+  expect(await throttled()).not.toBe("");
+  if (cancel) await run((client) => moveTopic(client, "t", { to: null, replicas: null }));
+  await stage.until("the moves have ended", () => stage.partitions().every(({ replicas }) => replicas.length === 1));
+  const notes: string[] = [];
+  await run((client) => balanceBrokers(client, { throttle: 1e7, warn: (text) => void notes.push(text) }));
+  expect(notes[0]).toContain("after Ctrl-C, started moves continue");
+  expect(await throttled()).toBe("");
 });
