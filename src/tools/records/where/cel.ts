@@ -22,7 +22,7 @@ export class InvalidExpression extends Error {
 
 const LIMITS = { maxDepth: 32, maxAstNodes: 1_000 };
 const REASON_MAX_LENGTH = 200;
-const SQL_OPERATORS = new Map(Object.entries({ "=": "==", and: "&&", or: "||" }));
+const SQL_OPERATORS: ReadonlyMap<string, string> = new Map(Object.entries({ "=": "==", and: "&&", or: "||" }));
 
 function library(): typeof Cel {
   try {
