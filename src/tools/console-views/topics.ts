@@ -165,6 +165,8 @@ const NO_PARTITION = 2 ** 31 - 1;
 async function lastChangeOf(visit: ViewPoll, topic: string): Promise<TopicView["lastChange"]> {
   const { client, memory, cluster } = visit;
   if (client.broker.greeting.state === null) return null;
+  // The query would wait for that broker again, and might miss the latest change.
+  if (visit.hasUnresponsiveBroker) return null;
   return await visit.cached(memory.lastChange, null, topic, async () => {
     const view = await nullOnError(describeEvents(client, { topic, partition: NO_PARTITION, only: "partitions" }));
     const last = view?.events.findLast(({ kind }) => kind === "topic-changed" || kind === "topic-deleted");

@@ -90,6 +90,10 @@ export class ViewPoll {
     this.connections = this.#connectAll(description);
   }
 
+  get hasUnresponsiveBroker(): boolean {
+    return this.#silent.size > 0;
+  }
+
   /** A cache key that changes whenever the set of responsive brokers changes. */
   async key(): Promise<string> {
     return [...(await this.connections).clients.keys()].sort((a, b) => a - b).join();
