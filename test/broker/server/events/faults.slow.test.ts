@@ -210,6 +210,7 @@ scenario(
     await on.produce("m1", "m2");
     await on.pass(40_000);
     expect((await ask(on, 1, { topic: "t", only: "partitions" })).lines).toEqual([
+      "User:ANONYMOUS changed the topic from client (CreateTopics)",
       "the topic was created",
       "offsets 0 to 1 were deleted on node 1 by retention.ms (2 s)",
     ]);
