@@ -21,7 +21,7 @@ function inHome(): string | undefined {
   }
 }
 
-/** False also if a parent directory is inaccessible. */
+/** Returns false if the file is missing or a parent directory is inaccessible. */
 export const isVisible = (file: string): boolean => fs.existsSync(file);
 
 /**
