@@ -3,6 +3,7 @@ import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ConfigType, SecurityType } from "../metadata/image-interfaces.js";
 import type { SettingSource } from "../metadata/setting-layers.js";
+import type { TierRow } from "../metadata/tier-table.js";
 
 export type AdminCommand =
   /**
@@ -63,12 +64,33 @@ export type AdminCommand =
       readonly keep: NodeId | null;
       readonly firstNewOffset: number;
     }
+  | { readonly kind: "update-tier"; readonly update: TierUpdate }
   /** Removes a broker permanently, so that it is assigned no more replicas. */
   | { readonly kind: "unregister-broker"; readonly broker: NodeId }
   /** Raises the level immediately, or fails if any node does not support it. See feature-upgrade.ts. */
   | { readonly kind: "raise-feature-level"; readonly level: number };
 
 export type CommandOf<Kind extends AdminCommand["kind"]> = Extract<AdminCommand, { kind: Kind }>;
+
+export type TierUpdate =
+  | (TierLeader & RowUpdate)
+  /** Adds a claim. `present` lists the claims that are still in the bucket. */
+  | { readonly op: "claim"; readonly claim: string; readonly present: readonly string[] }
+  /** Removes the tombstone of an empty prefix. */
+  | { readonly op: "forget"; readonly prefix: string };
+
+export type RowUpdate =
+  | { readonly op: "start"; readonly start: number }
+  /** Compare-and-set: `replaces` is the current generation. */
+  | { readonly op: "manifest"; readonly replaces: number; readonly row: TierRow };
+
+export interface TierLeader {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly prefix: string;
+  readonly leader: NodeId;
+  readonly leaderEpoch: number;
+}
 
 export interface NewTopic {
   readonly name: string;

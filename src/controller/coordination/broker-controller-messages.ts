@@ -234,6 +234,7 @@ const COMMANDS: { readonly [kind in (AdminCommand | VoterCommand)["kind"]]: true
   "alter-security": true,
   "unregister-broker": true,
   "give-up": true,
+  "update-tier": true,
   "raise-feature-level": true,
   "add-voter": true,
   "remove-voter": true,

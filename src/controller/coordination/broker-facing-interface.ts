@@ -143,6 +143,8 @@ export interface BrokerRegistration {
    * The broker's heap size. It limits the broker's replica count, and the amount of state that other brokers accept.
    */
   readonly heapBytes?: number;
+  /** Whether the broker has `remote.log.storage.url`. */
+  readonly hasBucket?: boolean;
   /** Whether the broker's static configuration cordons it, which excludes it from new partitions. */
   readonly cordoned?: boolean;
   /** The paths of `directories`, which the controller compares with a dynamic `cordoned.log.dirs`. */

@@ -5,6 +5,7 @@ import type { BrokerImage, KeptType, MetadataImage, PartitionImage, Position, To
 import { DirectoryTable } from "./directory-id-table.js";
 import { PartitionColumns } from "./packed-partition-table.js";
 import { SortedMap } from "./sorted-map.js";
+import { applyTierChange, NO_TIERS, type TierTable } from "./tier-table.js";
 
 /** Adds the broker fields that only controllers and session token checks need. */
 export interface BrokerState extends BrokerImage {
@@ -23,6 +24,7 @@ interface Parts {
   /** The dynamic settings, keyed by `type/name`. */
   readonly configs: SortedMap<ReadonlyMap<string, string>>;
   readonly directories: DirectoryTable;
+  readonly tiers: TierTable;
   readonly nextProducerId: bigint;
   readonly partitionCount: number;
   /** How many unclean elections were ever recorded. */
@@ -47,6 +49,7 @@ export class ClusterImage implements MetadataImage {
     brokerList: [],
     configs: SortedMap.empty(),
     directories: new DirectoryTable([]),
+    tiers: NO_TIERS,
     nextProducerId: 0n,
     partitionCount: 0,
     uncleanElections: 0,
@@ -72,6 +75,7 @@ export class ClusterImage implements MetadataImage {
       topicsByName: parts.topicsByName.without(topic.name),
       topicsById: parts.topicsById.without(topic.id),
       configs: parts.configs.without(configKey("topic", topic.name)),
+      tiers: applyTierChange(parts.tiers, { op: "disable", topicId: topic.id }),
       partitionCount: parts.partitionCount - topic.partitionCount,
     });
   }
@@ -96,6 +100,10 @@ export class ClusterImage implements MetadataImage {
   get directories(): DirectoryTable {
     return this.#parts.directories;
   }
+  get tiers(): TierTable {
+    return this.#parts.tiers;
+  }
+
   get nextProducerId(): bigint {
     return this.#parts.nextProducerId;
   }

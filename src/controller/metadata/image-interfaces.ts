@@ -106,6 +106,8 @@ export interface BrokerImage {
   readonly patienceMs?: number;
   /** The broker's usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly heapBytes?: number;
+  /** The broker has `remote.log.storage.url`. */
+  readonly hasBucket?: true;
   /** The broker has registered after a takeover of Kafka, but has never been unfenced. Older builds ignore this. */
   readonly firstStart?: true;
 }

@@ -9,6 +9,7 @@ import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../platform/base
 import type { BrokerState, ClusterImage } from "./image-implementation.js";
 import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } from "./image-interfaces.js";
 import type { PartitionState, ReassignedRow, RowChange } from "./packed-partition-table.js";
+import type { TierChange } from "./tier-table.js";
 
 /**
  * The highest feature level that this build supports. Levels gate the formats that older builds cannot read, both in
@@ -21,8 +22,9 @@ import type { PartitionState, ReassignedRow, RowChange } from "./packed-partitio
  *   4  share groups and streams groups; the journal (write-ahead log) of a log directory
  *   5  tail (streaming) replication; a journal with two files; schema validation for topics
  *   6  windowed tail replication: a leader may send more records before the follower has synced the previous ones
+ *   7  tiered storage
  */
-export const FEATURE_LEVEL = 6;
+export const FEATURE_LEVEL = 7;
 
 /** From this level on, the records of share groups and streams groups may be written. */
 export const SHARE_GROUPS_LEVEL = 4;
@@ -54,6 +56,9 @@ export const MISSING_LOGS_LEVEL = 6;
 
 /** From this level on, a topic may enable schema validation, which an earlier build would ignore. */
 export const SCHEMA_VALIDATION_LEVEL = 5;
+
+/** From this level on, a topic may be tiered. An earlier build would serve only its local records. */
+export const TIERED_STORAGE_LEVEL = 7;
 
 /** Halts a node whose build is too old to read the cluster's metadata. */
 export function checkFeatureLevel(level: number): void {
@@ -110,6 +115,7 @@ export type MetadataRecord =
       readonly name: string;
       readonly changes: readonly { readonly name: string; readonly value: string | null }[];
     }
+  | { readonly kind: "tier-changed"; readonly change: TierChange }
   /** Ids below `next` have been allocated. */
   | { readonly kind: "producer-ids"; readonly next: bigint; readonly broker: NodeId };
 
@@ -177,6 +183,7 @@ function fromWire(wire: unknown): MetadataRecord {
     case "topic-deleted":
     case "config-changed":
     case "security-changed":
+    case "tier-changed":
     case "producer-ids":
       return checked(fromOlder({ kind, ...fields } as OlderRecord));
     case "partitions-made": {

@@ -8,6 +8,7 @@ import { configKey, TopicState, type ClusterImage } from "./image-implementation
 import { awaitsFirstStart, type Position } from "./image-interfaces.js";
 import { checkFeatureLevel, endedRegistration, type MetadataRecord } from "./records.js";
 import { PartitionColumns } from "./packed-partition-table.js";
+import { applyTierChange } from "./tier-table.js";
 
 /** @param changes collects what the batch has changed */
 export function replay(
@@ -132,6 +133,8 @@ function apply(image: ClusterImage, record: MetadataRecord, position: Position, 
       });
     }
 
+    case "tier-changed":
+      return image.with({ tiers: applyTierChange(image.tiers, record.change) });
     case "producer-ids":
       assert(record.next > image.nextProducerId, "blocks of producer ids never overlap");
       return image.with({ nextProducerId: record.next });

@@ -3,7 +3,7 @@
  * in-memory row format, so loading only copies bytes, one block per event loop iteration. Equal images produce equal
  * bytes, which tests use to compare them.
  *
- *     header (cluster, brokers, directories, producer ids) ── settings… ── topics with rows…
+ *     header (cluster, brokers, directories, producer ids) ── settings… ── topics with rows… ── tiers…
  */
 import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
@@ -14,6 +14,7 @@ import type { Position } from "./image-interfaces.js";
 import { DirectoryTable } from "./directory-id-table.js";
 import { PartitionColumns, rowLength } from "./packed-partition-table.js";
 import { checkFeatureLevel } from "./records.js";
+import { applyTierChange, type TierChange, tierChangesOf } from "./tier-table.js";
 
 export const SNAPSHOT_BLOCK_BYTES = 256 << 10;
 const SNAPSHOT_VERSION = 1;
@@ -21,6 +22,7 @@ const SNAPSHOT_VERSION = 1;
 const ROWS_MAX_BYTES = SNAPSHOT_BLOCK_BYTES - (8 << 10);
 /** The estimated overhead of a block entry, excluding its rows and name. */
 const ENTRY_BYTES = 64;
+const TIER_CHANGES_PER_BLOCK = 512;
 
 const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: true });
 
@@ -40,6 +42,7 @@ type Block =
       readonly kind: "settings";
       readonly entries: readonly (readonly [string, readonly (readonly [string, string])[]])[];
     }
+  | { readonly kind: "tiers"; readonly entries: readonly TierChange[] }
   /** Each entry is [topic id, name, width, first row, total row count, rows as little-endian int32]. */
   | {
       readonly kind: "topics";
@@ -103,6 +106,14 @@ export function* snapshotBlocks(image: ClusterImage): IterableIterator<Uint8Arra
     }
   }
   if (topics.length > 0) yield pack({ kind: "topics", entries: topics });
+  yield* tierBlocks(image);
+}
+
+function* tierBlocks({ tiers }: ClusterImage): IterableIterator<Uint8Array> {
+  const entries: TierChange[] = [];
+  for (const change of tierChangesOf(tiers))
+    if (entries.push(change) === TIER_CHANGES_PER_BLOCK) yield pack({ kind: "tiers", entries: entries.splice(0) });
+  if (entries.length > 0) yield pack({ kind: "tiers", entries });
 }
 
 function pack(block: Block): Uint8Array {
@@ -131,6 +142,10 @@ export class SnapshotLoader {
       let configs = this.#image.configs;
       for (const [key, pairs] of block.entries) configs = configs.with(key, new Map(pairs));
       this.#image = this.#image.with({ configs });
+      return;
+    }
+    if (block.kind === "tiers") {
+      this.#image = this.#image.with({ tiers: block.entries.reduce(applyTierChange, this.#image.tiers) });
       return;
     }
     assert(block.kind === "topics", "a snapshot has no other blocks");

@@ -61,6 +61,8 @@ const TABLE = [
   { name: "min.compaction.lag.ms", type: "long", default: "0", min: 0, synonyms: [{ name: "log.cleaner.min.compaction.lag.ms" }] },
   { name: "min.insync.replicas", type: "int", default: "1", min: 1, synonyms: [{ name: "min.insync.replicas" }] },
   { name: "preallocate", type: "boolean", default: "false", use: "none", synonyms: [{ name: "log.preallocate" }] },
+  { name: "remote.copy.lag.bytes", type: "long", default: "-1", min: -1, synonyms: [] },
+  { name: "remote.copy.lag.ms", type: "long", default: "0", min: -1, synonyms: [] },
   { name: "remote.log.copy.disable", type: "boolean", default: "false", use: "none", synonyms: [] },
   { name: "remote.log.delete.on.disable", type: "boolean", default: "false", use: "none", synonyms: [] },
   { name: "remote.storage.enable", type: "boolean", default: "false", use: "none", synonyms: [] },

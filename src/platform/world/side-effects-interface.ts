@@ -8,6 +8,7 @@
  */
 import type { Clock } from "./clock.js";
 import type { Disk } from "./disk.js";
+import type { ObjectStore } from "./object-store.js";
 import type { EventRing } from "./recent-events-buffer.js";
 import type { Expiry } from "./expiry-clocks.js";
 import type { Logger } from "./logger.js";
@@ -40,6 +41,8 @@ export interface World {
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */
   worker(limits?: WorkerLimits): OwnWorker;
+  /** Opens `s3://bucket/prefix` or a directory, without any I/O until its first use. */
+  openObjectStore?(url: string): ObjectStore;
   /** How many busy workers the cores and the memory allow besides the node's other threads. Defaults to 0. */
   readonly spareThreads?: number;
   /** An optional fast path, absent when nodes share a process. */

@@ -17,6 +17,7 @@ const CAME_WITH: { readonly [kind in MetadataRecord["kind"]]: number } = {
   "config-changed": 1,
   "security-changed": 3,
   "producer-ids": 1,
+  "tier-changed": 7,
 };
 
 test("no record type is newer than the feature level that excludes older builds", () => {

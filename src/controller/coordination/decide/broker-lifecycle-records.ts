@@ -159,6 +159,7 @@ export function decideRegister(
     ...(ask.cordoned === true ? { cordoned: true } : {}),
     ...(ask.logDirs === undefined ? {} : { logDirs: ask.logDirs }),
     ...(ask.epoch === undefined ? {} : { epoch: ask.epoch }),
+    ...(ask.hasBucket === true ? { hasBucket: true } : {}),
     ...(ask.heapBytes === undefined ? {} : { heapBytes: ask.heapBytes }),
     ...(ask.patienceMs === undefined ? {} : { patienceMs: ask.patienceMs }),
   });

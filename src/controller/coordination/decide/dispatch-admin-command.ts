@@ -9,6 +9,7 @@ import { decideFeatureUpgrade } from "./feature-upgrade.js";
 import { decideGiveUp } from "./accept-data-loss.js";
 import { decideReassignments } from "./reassign.js";
 import { decideAlterSecurity } from "./security.js";
+import { decideTierUpdate } from "./tier-updates.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";
 import { decideUnregister } from "./broker-lifecycle-records.js";
 
@@ -35,6 +36,8 @@ export function decideAdmin(
       return decideAlterSecurity(image, command, context);
     case "unregister-broker":
       return decideUnregister(image, command.broker, context);
+    case "update-tier":
+      return decideTierUpdate(image, command.update);
     case "give-up":
       return decideGiveUp(image, command, context);
     case "raise-feature-level":

@@ -57,6 +57,7 @@ export function splitAdminCommand(command: AdminCommand): readonly Piece[] {
         ? [whole(command)]
         : cut(command.partitions, partitionKey, (partitions) => ({ ...command, partitions }));
     case "give-up":
+    case "update-tier":
     case "unregister-broker":
     case "raise-feature-level":
       return [whole(command)];

@@ -1,0 +1,104 @@
+/**
+ * The metadata of tiered storage: one fixed-size row per partition, which names an immutable manifest in the bucket.
+ * See docs/internals/tiered-storage.md.
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { Uuid } from "../../platform/base/branded-id-types.js";
+import { SortedMap } from "./sorted-map.js";
+
+/** The bucket has the offsets [start, end). `start` exceeds `end` if records were deleted before their upload. */
+export interface TierRow {
+  /** Records below this offset are deleted. Never falls. */
+  readonly start: number;
+  /** Never falls. */
+  readonly end: number;
+  /** The leader epoch of the batch before `end`, or -1. */
+  readonly lastEpoch: number;
+  readonly bytes: number;
+  /** No record in the bucket has a larger timestamp. */
+  readonly maxTimestampMs: number;
+  /** Rises whenever `manifest` changes. */
+  readonly generation: number;
+  readonly manifest: string | null;
+  /** The leader epoch in which the manifest was written, or -1. */
+  readonly leaderEpoch: number;
+}
+
+export const EMPTY_ROW: TierRow = {
+  start: 0,
+  end: 0,
+  lastEpoch: -1,
+  bytes: 0,
+  maxTimestampMs: -1,
+  generation: 0,
+  manifest: null,
+  leaderEpoch: -1,
+};
+
+export interface TopicTier {
+  /** `<cluster>/<topic>-<random>`. Enabling tiering again yields a new prefix. A restored topic keeps its old one. */
+  readonly prefix: string;
+  /** Keyed by partition index. An absent row is EMPTY_ROW. */
+  readonly rows: SortedMap<TierRow>;
+}
+
+export interface TierTable {
+  /** Keyed by topic id. */
+  readonly topics: SortedMap<TopicTier>;
+  /** Prefixes whose objects must be deleted, because the topic was deleted or its tiering was disabled. */
+  readonly tombstones: SortedMap<true>;
+  /** The claims that this cluster may have in the bucket, oldest first (broker/tier/bucket-cleaner.ts). */
+  readonly claims: readonly string[];
+}
+
+export const NO_TIERS: TierTable = { topics: SortedMap.empty(), tombstones: SortedMap.empty(), claims: [] };
+
+export type TierChange =
+  | { readonly op: "enable"; readonly topicId: Uuid; readonly prefix: string }
+  /** Has no effect on an untiered topic. Deleting a topic implies this change. */
+  | { readonly op: "disable"; readonly topicId: Uuid }
+  | { readonly op: "row"; readonly topicId: Uuid; readonly partition: number; readonly row: TierRow }
+  | { readonly op: "tombstone"; readonly prefix: string; readonly exists: boolean }
+  | { readonly op: "claims"; readonly claims: readonly string[] };
+
+export const rowOf = ({ rows }: TopicTier, partition: number): TierRow => rows.get(String(partition)) ?? EMPTY_ROW;
+
+/** The first offset that is neither uploaded nor deleted. */
+export const pendingFrom = ({ start, end }: TierRow): number => Math.max(start, end);
+
+export const hasRecords = ({ start, end }: TierRow): boolean => start < end;
+
+export function applyTierChange(table: TierTable, change: TierChange): TierTable {
+  const { topics, tombstones } = table;
+  if (change.op === "claims") return { ...table, claims: change.claims };
+  if (change.op === "tombstone") {
+    const { prefix, exists } = change;
+    return { ...table, tombstones: exists ? tombstones.with(prefix, true) : tombstones.without(prefix) };
+  }
+  const { topicId } = change;
+  const tier = topics.get(topicId);
+  if (change.op === "enable") {
+    assert(tier === undefined && tombstones.get(change.prefix) === undefined, "a tier has an unused topic and prefix");
+    return { ...table, topics: topics.with(topicId, { prefix: change.prefix, rows: SortedMap.empty() }) };
+  }
+  if (change.op === "disable")
+    return tier === undefined
+      ? table
+      : { ...table, topics: topics.without(topicId), tombstones: tombstones.with(tier.prefix, true) };
+  assert(tier !== undefined, "only a tiered topic has rows");
+  const { partition, row } = change;
+  const old = rowOf(tier, partition);
+  assert(row.start >= old.start && row.end >= old.end && row.generation >= old.generation, "a tier only advances");
+  return { ...table, topics: topics.with(topicId, { ...tier, rows: tier.rows.with(String(partition), row) }) };
+}
+
+/** The changes that rebuild the table, for snapshots. */
+export function* tierChangesOf({ topics, tombstones, claims }: TierTable): Generator<TierChange> {
+  if (claims.length > 0) yield { op: "claims", claims };
+  for (const [prefix] of tombstones.entries()) yield { op: "tombstone", prefix, exists: true };
+  for (const [key, { prefix, rows }] of topics.entries()) {
+    const topicId = key as Uuid;
+    yield { op: "enable", topicId, prefix };
+    for (const [partition, row] of rows.entries()) yield { op: "row", topicId, partition: Number(partition), row };
+  }
+}
