@@ -5,6 +5,7 @@ import type { Halt } from "../../platform/world/halt-guard.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
 import { MemoryBudget, type ShareLimits } from "../../platform/world/memory-budget.js";
 import type { WaterMarks } from "../../platform/world/network.js";
+import type { ObjectStore } from "../../platform/world/object-store.js";
 import { type Pass, TurnPass } from "../../platform/world/end-of-tick-batching.js";
 import { WorldRandom } from "../../platform/world/random.js";
 import type { Rpc } from "../../platform/world/rpc.js";
@@ -18,6 +19,7 @@ import type {
   OwnWorker,
   World,
 } from "../../platform/world/side-effects-interface.js";
+import type { SimBucket } from "./bucket.js";
 import { SimClock, type MachineClock } from "./clock.js";
 import { SimDisk } from "./process-disk-api.js";
 import { SimLifetime } from "./crash-at-nth-call.js";
@@ -46,7 +48,7 @@ export interface WorldKnobs {
 export interface WorldParts {
   readonly name: string;
   readonly machine: Station & { readonly clock: MachineClock; readonly disk: MachineDisk };
-  readonly around: { readonly scheduler: Scheduler; readonly fabric: Fabric };
+  readonly around: { readonly scheduler: Scheduler; readonly fabric: Fabric; readonly bucket?: SimBucket };
   readonly hub: RpcHub;
   readonly seeded: SeededRandom;
   readonly root: string;
@@ -91,6 +93,7 @@ export class SimWorld implements World {
   readonly events: EventRing;
   readonly memoryBudget: MemoryBudget;
   readonly slices: Slices;
+  readonly openObjectStore?: (url: string) => ObjectStore;
   readonly meter = { observe: () => undefined }; // metrics are not simulated
   /** The simulation uses this to crash and freeze the World. */
   readonly life: SimLifetime;
@@ -101,7 +104,7 @@ export class SimWorld implements World {
 
   constructor(parts: WorldParts) {
     const { machine, seeded, hub, knobs } = parts;
-    const { scheduler, fabric } = parts.around;
+    const { scheduler, fabric, bucket } = parts.around;
     const life = new SimLifetime(scheduler.thread(parts.name), parts.onHalt);
     this.life = life;
     this.#draws = seeded.fork("offload");
@@ -118,6 +121,7 @@ export class SimWorld implements World {
     this.events = new EventRing(this.clock);
     this.memoryBudget = new MemoryBudget(MEMORY_LIMITS, knobs.memoryShares);
     this.slices = new Slices(this.clock, (promise) => this.own(promise, "sliced work"), knobs.sliceSteps);
+    if (bucket !== undefined) this.openObjectStore = () => bucket.open(life, machine.name);
   }
 
   get halted(): boolean {

@@ -9,6 +9,7 @@
 import { assert } from "../../platform/base/assert.js";
 import type { Halt } from "../../platform/world/halt-guard.js";
 import type { JobTable } from "../../platform/world/side-effects-interface.js";
+import type { SimBucket } from "./bucket.js";
 import { MachineClock } from "./clock.js";
 import type { DiskFaultEffect } from "./disk-faults.js";
 import type { Fabric } from "./network-fabric.js";
@@ -36,6 +37,7 @@ export interface MachineOptions {
 export interface MachineContext {
   readonly scheduler: Scheduler;
   readonly fabric: Fabric;
+  readonly bucket?: SimBucket;
   readonly onEffect: (
     effect: DiskFaultEffect | "killed" | "power-lost" | "frozen" | "busy" | "clock-jumped" | "clock-drifted",
     machine: string,

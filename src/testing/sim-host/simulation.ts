@@ -8,6 +8,7 @@
  *     await sim.run(60_000);
  */
 import { assert } from "../../platform/base/assert.js";
+import { SimBucket } from "./bucket.js";
 import { Fabric } from "./network-fabric.js";
 import { fieldsText, type LogLevel, type LogSink } from "./logger.js";
 import { Machine, type MachineHalt, type MachineOptions } from "./machine.js";
@@ -49,6 +50,7 @@ export class Simulation {
   readonly trace: Trace;
   readonly scheduler: Scheduler;
   readonly network: Fabric;
+  readonly bucket: SimBucket;
   /** The root random generator. Each user should fork it with its own name. */
   readonly seeded: SeededRandom;
   /** Faults that took effect, by kind. */
@@ -75,9 +77,11 @@ export class Simulation {
     this.scheduler = new Scheduler(this.trace);
     this.seeded = SeededRandom.from(options.seed);
     this.network = new Fabric(this.scheduler, this.seeded.fork("network"), this.tookEffect);
+    this.bucket = new SimBucket(this.scheduler, this.seeded.fork("bucket"), this.tookEffect);
     this.#around = {
       scheduler: this.scheduler,
       fabric: this.network,
+      bucket: this.bucket,
       onEffect: this.tookEffect,
       onHalt: (halt) => {
         this.halts.push(halt);
