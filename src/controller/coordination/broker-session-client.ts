@@ -322,7 +322,12 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const broker =
       this.#broker === null
         ? null
-        : this.membership.registration({ ...this.#broker, ...update, lost, features: { min: 1, max: FEATURE_LEVEL } });
+        : this.membership.registration({
+            ...this.#broker,
+            ...update,
+            lost,
+            features: { min: 1, max: FEATURE_LEVEL, ...(this.#broker.hasBucket === true && { hasBucket: true }) },
+          });
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
     const silenceMs = withinMs + lost.length * LOST_PARTITION_MS;

@@ -11,7 +11,8 @@ import { applyTierChange, NO_TIERS, type TierTable } from "./tier-table.js";
 export interface BrokerState extends BrokerImage {
   /** The secret from which session tokens are derived (inter-broker-auth-token.ts). Never logged. */
   readonly secret: string;
-  readonly features: { readonly min: number; readonly max: number };
+  /** Repeats `hasBucket`: during an upgrade, an older controller drops that field, but stores this object unchanged. */
+  readonly features: { readonly min: number; readonly max: number; readonly hasBucket?: true };
 }
 
 interface Parts {

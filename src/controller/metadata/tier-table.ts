@@ -61,6 +61,9 @@ export type TierChange =
   | { readonly op: "tombstone"; readonly prefix: string; readonly exists: boolean }
   | { readonly op: "claims"; readonly claims: readonly string[] };
 
+/** The first name of a cluster's keys. A cluster id can be any text. */
+export const clusterKeyOf = (clusterId: string): string => clusterId.replace(/[^\w-]/g, "_").slice(0, 100);
+
 export const rowOf = ({ rows }: TopicTier, partition: number): TierRow => rows.get(String(partition)) ?? EMPTY_ROW;
 
 /** The first offset that is neither uploaded nor deleted. */

@@ -50,8 +50,8 @@ const TABLE = [
   { name: "kontiki.acks.durable", type: "boolean", default: "true", synonyms: [{ name: "kontiki.acks.durable" }] },
   { name: "kontiki.retention.under.pressure", type: "string", default: "keep", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
-  { name: "local.retention.bytes", type: "long", default: "-2", use: "none", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
-  { name: "local.retention.ms", type: "long", default: "-2", use: "none", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },
+  { name: "local.retention.bytes", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
+  { name: "local.retention.ms", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },
   { name: "max.compaction.lag.ms", type: "long", default: "9223372036854775807", min: 1, synonyms: [{ name: "log.cleaner.max.compaction.lag.ms" }] },
   { name: "max.message.bytes", type: "int", default: "1048588", min: 0, synonyms: [{ name: "message.max.bytes" }] },
   { name: "message.timestamp.after.max.ms", type: "long", default: "3600000", min: 0, synonyms: [{ name: "log.message.timestamp.after.max.ms" }] },
@@ -61,11 +61,11 @@ const TABLE = [
   { name: "min.compaction.lag.ms", type: "long", default: "0", min: 0, synonyms: [{ name: "log.cleaner.min.compaction.lag.ms" }] },
   { name: "min.insync.replicas", type: "int", default: "1", min: 1, synonyms: [{ name: "min.insync.replicas" }] },
   { name: "preallocate", type: "boolean", default: "false", use: "none", synonyms: [{ name: "log.preallocate" }] },
-  { name: "remote.copy.lag.bytes", type: "long", default: "-1", min: -1, synonyms: [] },
-  { name: "remote.copy.lag.ms", type: "long", default: "0", min: -1, synonyms: [] },
-  { name: "remote.log.copy.disable", type: "boolean", default: "false", use: "none", synonyms: [] },
-  { name: "remote.log.delete.on.disable", type: "boolean", default: "false", use: "none", synonyms: [] },
-  { name: "remote.storage.enable", type: "boolean", default: "false", use: "none", synonyms: [] },
+  { name: "remote.copy.lag.bytes", type: "long", default: "-1", min: -1, synonyms: [{ name: "log.remote.copy.lag.bytes" }] },
+  { name: "remote.copy.lag.ms", type: "long", default: "0", min: -1, synonyms: [{ name: "log.remote.copy.lag.ms" }] },
+  { name: "remote.log.copy.disable", type: "boolean", default: "false", synonyms: [] },
+  { name: "remote.log.delete.on.disable", type: "boolean", default: "false", synonyms: [] },
+  { name: "remote.storage.enable", type: "boolean", default: "false", synonyms: [] },
   { name: "retention.bytes", type: "long", default: "-1", synonyms: [{ name: "log.retention.bytes" }] },
   { name: "retention.ms", type: "long", default: "604800000", min: -1, synonyms: [{ name: "log.retention.ms" }, { name: "log.retention.minutes", unitMs: 60000 }, { name: "log.retention.hours", unitMs: 3600000 }] },
   { name: "segment.bytes", type: "int", default: "1073741824", min: 1048576, synonyms: [{ name: "log.segment.bytes" }] },
@@ -167,6 +167,11 @@ export function effectiveTopicSettings(
         ? topicSettingText(image, topic, setting.name, defaults)
         : layeredValues(setting, setting.synonyms, layers)[0]?.value;
     if (value !== null && value !== undefined) values.set(setting.name, value);
+  }
+  if (values.get("remote.storage.enable") === "true") {
+    // The controller rejects compaction of a tiered topic, but cannot see the default in a broker's configuration file.
+    const policies = listOf(values.get("cleanup.policy") ?? "");
+    values.set("cleanup.policy", policies.filter((policy) => policy !== "compact").join(","));
   }
   return new EffectiveTopicSettings(values);
 }

@@ -103,7 +103,9 @@ test("the dynamic settings are Kafka's, except for settings that are read at sta
   const dynamic = [...(await describe()).values()].filter((one) => !one.readOnly).map((one) => one.name);
   const kafkas = KAFKAS.filter((name) => !AT_THE_START.some((rule) => rule.test(name)));
   const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"]; // Kafka has them, and describes them only once they are set
-  const others = dynamic.filter((name) => !/^(kontiki|errors\.deadletterqueue)\./.test(name) && !rates.includes(name));
+  const others = dynamic.filter(
+    (name) => !/^(kontiki|log\.remote\.copy\.lag|errors\.deadletterqueue)\./.test(name) && !rates.includes(name),
+  );
   expect(others.filter((name) => name !== "replica.alter.log.dirs.io.max.bytes.per.second")).toEqual(kafkas);
 });
 

@@ -14,12 +14,12 @@ import {
 import { decideUnregister } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { needFeatureLevel } from "../../../src/controller/coordination/on-demand-feature-upgrade.js";
 import { FeatureUpgrade } from "../../../src/controller/coordination/lifecycle/feature-upgrade.js";
-import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { TestNet } from "../quorum/world.js";
 import { Model } from "./model.js";
 
 const UNDO = "kontiki.upgrade.undo.ms";
-const RISE = [{ kind: "feature-level", level: FEATURE_LEVEL }];
+const RISE = [{ kind: "feature-level", level: DEFAULT_FEATURE_LEVEL }];
 
 /** A cluster of the first release: brokers by the newest level that each reads. */
 function old(levels: Readonly<Record<number, number>>, undoMs = 1_000): Model {
@@ -28,41 +28,41 @@ function old(levels: Readonly<Record<number, number>>, undoMs = 1_000): Model {
   return model;
 }
 
-const older = (model: Model) => olderNodes(model.image, model.controllers, FEATURE_LEVEL);
+const older = (model: Model) => olderNodes(model.image, model.controllers, DEFAULT_FEATURE_LEVEL);
 
 test("any node can block a feature level upgrade, including offline brokers and controllers of unknown level", () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: FEATURE_LEVEL });
-  model.controllers = [{ id: nodeId(3), reads: FEATURE_LEVEL }, { id: nodeId(7), reads: 1 }, { id: nodeId(8) }];
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1, 3: DEFAULT_FEATURE_LEVEL });
+  model.controllers = [{ id: nodeId(3), reads: DEFAULT_FEATURE_LEVEL }, { id: nodeId(7), reads: 1 }, { id: nodeId(8) }];
   expect(older(model)).toEqual([2, 7, 8]);
-  model.register(2, { reads: FEATURE_LEVEL });
+  model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   model.controllers = [
-    { id: nodeId(7), reads: FEATURE_LEVEL },
-    { id: nodeId(8), reads: FEATURE_LEVEL },
+    { id: nodeId(7), reads: DEFAULT_FEATURE_LEVEL },
+    { id: nodeId(8), reads: DEFAULT_FEATURE_LEVEL },
   ];
   expect(older(model)).toEqual([]);
 });
 
 test("an unregistered broker does not block a feature level upgrade", () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1 });
   model.do(decideUnregister(model.image, nodeId(2), model.context));
   expect(older(model)).toEqual([]);
 });
 
 test("the feature level rises after the rollback window, which restarts whenever an older build returns", () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1 });
   const look = (since: number | null, nowMs: number) => lookAtUpgrade(model.image, since, nowMs, model.context);
   expect(look(null, 5)).toEqual({ readySinceMs: null, records: [] });
-  model.register(2, { reads: FEATURE_LEVEL });
+  model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   expect(look(null, 10)).toEqual({ readySinceMs: 10, records: [] });
   expect(look(10, 1_009)).toEqual({ readySinceMs: 10, records: [] });
   model.register(2, { reads: 1 });
   expect(look(10, 1_010)).toEqual({ readySinceMs: null, records: [] });
-  model.register(2, { reads: FEATURE_LEVEL });
+  model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   expect(look(10, 1_010)).toEqual({ readySinceMs: 10, records: RISE });
 });
 
 test("a dynamic cluster setting overrides the rollback window", () => {
-  const model = old({ 1: FEATURE_LEVEL });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL });
   model.commit([{ kind: "config-changed", type: "broker", name: "", changes: [{ name: UNDO, value: "0" }] }]);
   expect(lookAtUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
 });
@@ -76,33 +76,33 @@ const asking = (model: Model) => ({
 });
 
 test("a request that needs a feature level raises it immediately, or learns which nodes are too old", async () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: 1 });
-  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toMatchObject({
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1, 3: 1 });
+  expect(await needFeatureLevel(asking(model), DEFAULT_FEATURE_LEVEL, 1_000)).toMatchObject({
     ok: false,
     error: "UNSUPPORTED_VERSION",
     message: expect.stringContaining("upgrade nodes 2, 3;") as string,
   });
   expect(model.image.featureLevel).toBe(1);
-  for (const id of [2, 3]) model.register(id, { reads: FEATURE_LEVEL });
-  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toEqual({ ok: true });
-  expect(model.image.featureLevel).toBe(FEATURE_LEVEL);
-  expect(model.do(decideFeatureUpgrade(model.image, FEATURE_LEVEL, model.context)).results).toMatchObject([
+  for (const id of [2, 3]) model.register(id, { reads: DEFAULT_FEATURE_LEVEL });
+  expect(await needFeatureLevel(asking(model), DEFAULT_FEATURE_LEVEL, 1_000)).toEqual({ ok: true });
+  expect(model.image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
+  expect(model.do(decideFeatureUpgrade(model.image, DEFAULT_FEATURE_LEVEL, model.context)).results).toMatchObject([
     { error: "NONE" },
   ]); // two may ask at once
 });
 
 test("the feature level rises to the required level even if a node does not support the newest", async () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 2 });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 2 });
   expect(await needFeatureLevel(asking(model), 2, 1_000)).toEqual({ ok: true });
   expect(model.image.featureLevel).toBe(2);
-  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toMatchObject({
+  expect(await needFeatureLevel(asking(model), DEFAULT_FEATURE_LEVEL, 1_000)).toMatchObject({
     ok: false,
     message: expect.stringContaining("upgrade node 2") as string,
   });
 });
 
 test("the error names an active controller that is too old to support the upgrade request", async () => {
-  const model = old({ 1: FEATURE_LEVEL });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL });
   const none = { error: null, message: null, results: [] };
   expect(await needFeatureLevel({ image: model.image, admin: () => Promise.resolve(none) }, 2, 1_000)).toMatchObject({
     ok: false,
@@ -111,8 +111,8 @@ test("the error names an active controller that is too old to support the upgrad
 });
 
 test("an older build is rejected after the upgrade, with advice", () => {
-  const model = old({ 1: FEATURE_LEVEL });
-  model.do(decideFeatureUpgrade(model.image, FEATURE_LEVEL, model.context));
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL });
+  model.do(decideFeatureUpgrade(model.image, DEFAULT_FEATURE_LEVEL, model.context));
   expect(model.register(2, { reads: 1 })).toMatchObject({
     ok: false,
     error: "UNSUPPORTED_VERSION",
@@ -139,7 +139,7 @@ class ModelLog implements DecisionLog {
 }
 
 test("the active controller checks automatically, and logs the start of the rollback window and the upgrade", async () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1 }, 60_000);
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1 }, 60_000);
   const net = new TestNet();
   const node = net.node("c");
   const events = () => node.lines.flatMap(({ fields }) => ("event" in fields ? [fields.event] : []));
@@ -148,7 +148,7 @@ test("the active controller checks automatically, and logs the start of the roll
   await net.run(120_000);
   expect(model.image.featureLevel).toBe(1);
   expect(events()).toEqual([]);
-  model.register(2, { reads: FEATURE_LEVEL });
+  model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   await net.run(30_000);
   expect(events()).toEqual(["upgrade-complete"]);
   upgrade.end(); // a successor begins to count anew
@@ -156,12 +156,12 @@ test("the active controller checks automatically, and logs the start of the roll
   await net.run(59_000);
   expect(model.image.featureLevel).toBe(1);
   await net.run(5_000);
-  expect(model.image.featureLevel).toBe(FEATURE_LEVEL);
+  expect(model.image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
   expect(events()).toEqual(["upgrade-complete", "upgrade-complete", "feature-level-raised"]);
 });
 
 test("no ACLs are stored while a broker that cannot read them could become controller, as with ZooKeeper", () => {
-  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1 });
   const change = {
     type: "acl",
     name: "topic/literal/a",

@@ -16,7 +16,7 @@ import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
-import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { TestQuorum } from "./quorum.js";
 import { TestNet, type TestNode } from "./world.js";
 
@@ -939,7 +939,7 @@ test("a registration with a frozen controller times out after one lease, without
 test("a new cluster begins at the newest feature level, and logs no upgrade", async () => {
   const { cluster } = await three();
   await cluster.net.run(10_000);
-  expect(cluster.image.featureLevel).toBe(FEATURE_LEVEL);
+  expect(cluster.image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
   const events = cluster.controllers
     .flatMap((one) => one.node.lines)
     .map(({ fields }) => ("event" in fields ? fields.event : ""));

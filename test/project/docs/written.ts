@@ -237,9 +237,7 @@ function topicSettings(): string {
 }
 
 function idleTopicSettings(): string {
-  const names = TOPIC_SETTINGS.filter((one) => one.use === "none" && one.name !== "remote.storage.enable").map(
-    (one) => `\`${one.name}\``,
-  );
+  const names = TOPIC_SETTINGS.filter((one) => one.use === "none").map((one) => `\`${one.name}\``);
   return wrapped(`${names.join(", ")}.`);
 }
 

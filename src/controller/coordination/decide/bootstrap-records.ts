@@ -1,5 +1,5 @@
 /** The first records of a new cluster. */
-import { FEATURE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { firstSettings } from "./configs.js";
 import type { DecideContext } from "./context.js";
 
@@ -7,7 +7,7 @@ export function bootstrapRecords(clusterId: string, context: DecideContext): rea
   const changes = Array.from(firstSettings(context), ([name, value]) => ({ name, value }));
   return [
     { kind: "cluster", clusterId },
-    { kind: "feature-level", level: FEATURE_LEVEL },
+    { kind: "feature-level", level: DEFAULT_FEATURE_LEVEL },
     { kind: "config-changed", type: "broker", name: "", changes },
   ];
 }

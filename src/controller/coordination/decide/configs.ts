@@ -37,6 +37,7 @@ import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/stable-erro
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";
+import { cleanupDefaultConflict, tierRecords } from "./tier-settings.js";
 
 export const MIN_ISR = "min.insync.replicas";
 const UNCLEAN = "unclean.leader.election.enable";
@@ -61,6 +62,7 @@ export function decideConfigs(
   const keyOf = ({ type, name }: Resource) => `${type} ${name}`;
   const times = new Map<string, number>();
   for (const resource of resources) times.set(keyOf(resource), (times.get(keyOf(resource)) ?? 0) + 1);
+  let now = image; // one request may change both a topic and the defaults that it inherits
   const results = resources.map((resource): AdminResult => {
     const { type, name } = resource;
     const verdict =
@@ -70,9 +72,13 @@ export function decideConfigs(
     if (!verdict.ok) return { error: verdict.error, message: verdict.message, name };
     const changes = type === "broker" && name === "" ? keptFromTheFirst(verdict.changes, context) : verdict.changes;
     const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
-    const conflict = conflictIn(replayed(image, made), resource, changes, context);
+    const next = replayed(now, made);
+    const conflict = conflictIn(next, resource, changes, context);
     if (conflict !== null) return { error: "INVALID_CONFIG", message: conflict, name };
-    if (!command.validateOnly) records.push(...made);
+    const tier = type === "topic" ? tierRecords(now, next, name, context) : [];
+    if (typeof tier === "string") return { error: "INVALID_CONFIG", message: tier, name };
+    now = replayed(next, tier);
+    if (!command.validateOnly) records.push(...made, ...tier);
     return { error: "NONE", message: null, name };
   });
   return {
@@ -175,7 +181,10 @@ function conflictIn(
     case "client-metrics":
       return null;
     case "broker":
-      return brokerConflict(changes, image, name, context);
+      return (
+        brokerConflict(changes, image, name, context) ??
+        (changes.some((one) => one.name === "log.cleanup.policy") ? cleanupDefaultConflict(image, context) : null)
+      );
   }
 }
 
@@ -356,5 +365,5 @@ export function wrongTopicSetting(name: string, value: string, topic: string): s
   const needed = topic === SHARE_STATE_TOPIC ? internalTopicSettings(topic).get(name) : undefined;
   if (needed !== undefined && reading.text !== needed)
     return `must be ${needed} for ${topic}, or share groups would lose their progress`;
-  return name === "remote.storage.enable" && reading.text === "true" ? "tiered storage is not supported" : null;
+  return null;
 }

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
-import { FEATURE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import type { AdminReply } from "../admin-command-types.js";
 import { clusterSetting, type ControllerBuild, type DecideContext, type Decision } from "./context.js";
 
@@ -27,7 +27,7 @@ export function olderNodes(
 /** Raises the level immediately on request. On failure, the reply has one result for each node that is too old. */
 export function decideFeatureUpgrade(image: ClusterImage, level: number, context: DecideContext): Decision<AdminReply> {
   const older = olderNodes(image, context.controllers(), level);
-  if (image.featureLevel >= level || (older.length === 0 && level <= FEATURE_LEVEL))
+  if (image.featureLevel >= level || (older.length === 0 && level <= DEFAULT_FEATURE_LEVEL))
     return {
       records: rise(image, level),
       reply: { error: null, message: null, results: [{ error: "NONE", message: null, name: String(level) }] },
@@ -55,16 +55,17 @@ export function lookAtUpgrade(
   nowMs: number,
   context: DecideContext,
 ): Look {
-  if (olderNodes(image, context.controllers(), FEATURE_LEVEL).length > 0) return { readySinceMs: null, records: [] };
+  if (olderNodes(image, context.controllers(), DEFAULT_FEATURE_LEVEL).length > 0)
+    return { readySinceMs: null, records: [] };
   const sinceMs = readySinceMs ?? nowMs;
   const isOver = nowMs - sinceMs >= undoMs(image, context);
-  return { readySinceMs: sinceMs, records: isOver ? rise(image, FEATURE_LEVEL) : [] };
+  return { readySinceMs: sinceMs, records: isOver ? rise(image, DEFAULT_FEATURE_LEVEL) : [] };
 }
 
 export function undoMs(image: ClusterImage, context: DecideContext): number {
   return Number(clusterSetting(image, UNDO_MS, context) ?? 0);
 }
 
-function rise(image: ClusterImage, level: number): readonly MetadataRecord[] {
+export function rise(image: ClusterImage, level: number): readonly MetadataRecord[] {
   return image.featureLevel >= level ? [] : [{ kind: "feature-level", level }];
 }

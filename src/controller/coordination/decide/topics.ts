@@ -25,6 +25,7 @@ import { TOPIC_SETTINGS, topicSettingText, isTopicSettingName } from "../../meta
 import { checkAssignment, placeWithFenced, AdminItemError } from "./placement.js";
 import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
+import { tierRecords } from "./tier-settings.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
 const SAME_DIRECTORY_REASON =
@@ -64,11 +65,13 @@ export function decideCreateTopics(
       const asks = topic.configs.length > 0 && !isInternalTopic(topic.name);
       const conflict = asks ? topicConflict(next, topic.name, context) : null;
       if (conflict !== null) throw new AdminItemError("INVALID_CONFIG", conflict);
+      const tier = tierRecords(now, next, topic.name, context);
+      if (typeof tier === "string") throw new AdminItemError("INVALID_CONFIG", tier);
       if (!isInternalTopic(topic.name)) capacity.reserve(made.rows);
       left -= made.rows.length;
       if (!command.validateOnly) {
-        records.push(...made.records);
-        now = next;
+        records.push(...made.records, ...tier);
+        now = tier.length === 0 ? next : replay(next, tier, next.position + 1n);
       }
       taken.set(fold(topic.name), topic.name);
       const configs = shownConfigs(next, topic.name, (inherited ??= inheritedConfigs(next, context)), context);

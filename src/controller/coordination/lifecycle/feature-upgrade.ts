@@ -1,8 +1,8 @@
 /**
- * Raises the cluster to the newest feature level once all nodes support it. A new controller restarts the rollback
+ * Raises the cluster to the default feature level once all nodes support it. A new controller restarts the rollback
  * window, because it does not know which builds were running before.
  */
-import { FEATURE_LEVEL } from "../../metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL } from "../../metadata/records.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { DecideContext } from "../decide/context.js";
@@ -28,7 +28,7 @@ export class FeatureUpgrade {
     // During bootstrap, only the uncommitted image has a feature level.
     const { featureLevel } = this.log.newest ?? this.log.image;
     this.#level = featureLevel;
-    if (featureLevel < FEATURE_LEVEL) this.#later(); // the level never decreases
+    if (featureLevel < DEFAULT_FEATURE_LEVEL) this.#later(); // the level never decreases
   }
 
   end(): void {
@@ -48,7 +48,7 @@ export class FeatureUpgrade {
         "feature level raised: nodes with an older build can no longer join this cluster",
       );
     this.#level = featureLevel;
-    if (featureLevel >= FEATURE_LEVEL) return;
+    if (featureLevel >= DEFAULT_FEATURE_LEVEL) return;
     this.#later();
     const image = this.log.newest;
     if (image === null) return;
@@ -62,7 +62,7 @@ export class FeatureUpgrade {
       );
     else if (readySinceMs !== null && before === null)
       logger.info(
-        { event: "upgrade-complete", level: FEATURE_LEVEL, undoMs: undoMs(image, this.context) },
+        { event: "upgrade-complete", level: DEFAULT_FEATURE_LEVEL, undoMs: undoMs(image, this.context) },
         "all nodes run the new build: rollback is possible until kontiki.upgrade.undo.ms has elapsed",
       );
   }

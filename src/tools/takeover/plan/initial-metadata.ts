@@ -3,7 +3,7 @@
  * fenced and registered with its new log directories, and no partition has a leader. The normal rules therefore apply
  * from the start, and a broker that starts with a different disk is no longer eligible to lead.
  */
-import { FEATURE_LEVEL, type MetadataRecord } from "../../../controller/metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL, FEATURE_LEVEL, type MetadataRecord } from "../../../controller/metadata/records.js";
 import { SECURITY_TYPES, type KeptType, type SecurityType } from "../../../controller/metadata/image-interfaces.js";
 import type { PartitionState } from "../../../controller/metadata/packed-partition-table.js";
 import { epoch, NO_UUID, nodeId, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
@@ -51,7 +51,7 @@ export function firstRecords(
       : [];
   return [
     { kind: "cluster", clusterId: plan.clusterId },
-    { kind: "feature-level", level: plan.featureLevel ?? FEATURE_LEVEL },
+    { kind: "feature-level", level: plan.featureLevel ?? DEFAULT_FEATURE_LEVEL },
     ...brokers,
     ...topics,
     ...plan.kept.map(keptRecord),

@@ -1,7 +1,7 @@
 /** A cluster on ZooKeeper that an older build has founded goes to the newest feature level. */
 import { afterEach, expect, test } from "vitest";
 import { needFeatureLevel } from "../../../../src/controller/coordination/on-demand-feature-upgrade.js";
-import { FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
 import { OWN } from "../../../../src/controller/zookeeper/coordination/paths.js";
 import { TestEnsemble } from "./world.js";
 
@@ -24,7 +24,7 @@ async function old(settings: Readonly<Record<string, string>> = {}): Promise<voi
 
 const levels = () =>
   [...cluster.brokers.values()].filter((one) => !one.world.halted).map((one) => one.coordination.image.featureLevel);
-const risen = () => levels().every((level) => level === FEATURE_LEVEL);
+const risen = () => levels().every((level) => level === DEFAULT_FEATURE_LEVEL);
 
 test("the feature level rises when a broker needs it, and survives a controller failover", async () => {
   await old();
@@ -32,7 +32,7 @@ test("the feature level rises when a broker needs it, and survives a controller 
   expect(levels()).toEqual([1, 1, 1]); // the upgrade can be undone
   const controller = await cluster.controller();
   const other = cluster.broker(controller.id === 1 ? 2 : 1);
-  expect(await needFeatureLevel(other.coordination, FEATURE_LEVEL, 5_000)).toEqual({ ok: true });
+  expect(await needFeatureLevel(other.coordination, DEFAULT_FEATURE_LEVEL, 5_000)).toEqual({ ok: true });
   await cluster.sim.until("all know", risen);
   cluster.sim.machine(controller.name).crash();
   await cluster.controller();

@@ -8,7 +8,7 @@ import { decideProducerIds } from "../../../../src/controller/coordination/decid
 import { checkImage } from "../../../../src/controller/metadata/image-invariants.js";
 import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import type { PartitionImage } from "../../../../src/controller/metadata/image-interfaces.js";
-import { FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
+import { DEFAULT_FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
 import { conditionOf, isConditionId } from "../../../../src/controller/metadata/replica-disk-condition.js";
 import type { NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
@@ -135,7 +135,7 @@ test("trap 3: no replica has one of Kafka's reserved directory ids, which would 
 
 test("the first image has this build's level, Kafka's next producer id, and a secret for each broker", () => {
   const { image } = founded(planOf(three(cluster())), ids(1, 2, 3));
-  expect(image.featureLevel).toBe(FEATURE_LEVEL);
+  expect(image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
   expect(decideProducerIds(image, BROKERS[0]!).reply.first).toBe(1000n);
   expect(new Set(image.brokers().map(({ secret }) => secret)).size).toBe(3);
 });
