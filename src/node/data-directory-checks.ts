@@ -6,6 +6,7 @@ import { errorMessage } from "../platform/base/cross-realm-type-checks.js";
 import { quoted } from "../platform/format/shell-quoting.js";
 import { MORE_FILES } from "../platform/host/disk/file-error-mapping.js";
 import { listDirectory } from "../platform/host/disk/temporary-directories.js";
+import { locationProblem } from "../platform/host/object-store/location.js";
 import { mountPoints, type WriteObstacle, writeObstacle } from "../platform/host/process/container-file-helpers.js";
 import { pathBeside, readTextFile } from "../platform/host/process/args-env-stdio.js";
 import { UnusableLogDirectory, ownershipProblem, type DirectoryView } from "../broker/log/directory/directory-owner.js";
@@ -15,6 +16,7 @@ import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
 import { IGNORE_KAFKA, findExistingKafkaData } from "./detect-kafka-data.js";
 import type { ProcessConfig } from "./process-config.js";
+import { SettingsError } from "./settings.js";
 import { findTakenOver, takeoverProblem } from "./kafka-migration-marker-file.js";
 
 /**
@@ -24,6 +26,7 @@ import { findTakenOver, takeoverProblem } from "./kafka-migration-marker-file.js
 export function checkDirectories(config: ProcessConfig): void {
   const { nodeId, dataDirectory } = config;
   const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
+  if (config.roles.broker) checkRemoteLocation(config, [...config.dataDirectories, metadataDirectory]);
   const taken = findTakenOver([...config.dataDirectories, metadataDirectory]);
   const unfinished = taken === null ? null : takeoverProblem(taken);
   if (unfinished !== null) throw new UnusableLogDirectory(unfinished);
@@ -50,6 +53,12 @@ export function checkDirectories(config: ProcessConfig): void {
     const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
     if (problem !== null) throw new UnusableLogDirectory(problem);
   }
+}
+
+function checkRemoteLocation({ settings }: BrokerConfig, directories: readonly string[]): void {
+  const url = settings.text("remote.log.storage.url") ?? "";
+  const problem = url === "" ? null : locationProblem(url, directories);
+  if (problem !== null) throw new SettingsError(`remote.log.storage.url: ${problem}`);
 }
 
 /**

@@ -13,7 +13,7 @@ import { listBackups } from "../../tools/backup/list.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../tools/backup/prune.js";
 import type { Keep } from "../../tools/backup/retention-policy.js";
 import { openStore } from "../../tools/backup/store/open.js";
-import type { StoreOptions } from "../../tools/backup/store/options.js";
+import type { StoreOptions } from "../../platform/host/object-store/s3/options.js";
 import type { Store } from "../../tools/backup/store/store.js";
 import { backupsToVerify, verify } from "../../tools/backup/verify.js";
 import { note } from "../output/stderr-messages.js";

@@ -1,44 +1,15 @@
 /** Errors that a user can act on. The class determines whether a retry may help, and `fault` holds the cause. */
 import { isError } from "../../platform/base/cross-realm-type-checks.js";
+import { UserError } from "../../platform/base/user-error.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { Fault, RejectionFault } from "./request-failure-causes.js";
 
-export class UserError extends Error {
-  override readonly name: string = "UserError";
-  /** The cluster that caused the error, such as "source", if the command uses several clusters. */
-  cluster: string | null = null;
+export { UsageError, UserError } from "../../platform/base/user-error.js";
 
-  /** @param fault null for an error that no broker or connection has caused */
-  constructor(
-    message: string,
-    readonly fault: Fault | null = null,
-    options?: ErrorOptions,
-  ) {
-    super(message, options);
+declare module "../../platform/base/user-error.js" {
+  interface FaultTypes {
+    readonly request: Fault;
   }
-
-  /** Prefixes the message, and preserves the error's class and fault. */
-  prepend(text: string): this {
-    this.message = text + this.message;
-    return this;
-  }
-
-  append(text: string): this {
-    this.message += text;
-    return this;
-  }
-
-  /** Prefixes the message with the cluster's name, unless the error already has a cluster. */
-  inCluster(name: string | null): this {
-    if (name === null || this.cluster !== null) return this;
-    this.cluster = name;
-    return this.prepend(`${name}: `);
-  }
-}
-
-/** The command line, or a file that it names, is invalid. The command has changed nothing. */
-export class UsageError extends UserError {
-  override readonly name = "UsageError";
 }
 
 /** A transient failure, such as a timeout. The request may have been executed. A retry may succeed. */

@@ -20,7 +20,8 @@ import { memoryLimits } from "./process/memory-limits.js";
 import type { LogSink } from "./logging/logger.js";
 import { HostMeter, type MetricSnapshot } from "./metrics/scrape-collector.js";
 import { HostNetwork, type NetworkOptions } from "./network/network.js";
-import { type Jobs, makeOffload } from "./threads/worker-job-pool.js";
+import { openWorldObjectStore } from "./object-store/open.js";
+import { isModule, type Jobs, makeOffload } from "./threads/worker-job-pool.js";
 import { SYSTEM_RANDOM } from "./random.js";
 import { realNowMs } from "./real-timers.js";
 import { watchThread } from "./threads/event-loop-gc-stats.js";
@@ -82,6 +83,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
     memoryBudget: new MemoryBudget(memoryLimits()),
     slices: new Slices(clock, (promise) => own(promise, "sliced work")),
     ...makeOffload(life, options.jobs ?? {}),
+    openObjectStore: (url) => openWorldObjectStore(life, url, isModule(options.jobs ?? {})),
     watchThread: (onPause) => watchThread(life, onPause),
     own,
     halt: (reason, cause) => life.halt(reason, cause),

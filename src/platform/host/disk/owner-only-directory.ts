@@ -143,6 +143,6 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
-function unlessGone<T>(work: Promise<T>): Promise<T | null> {
+export function unlessGone<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: unknown) => (errorCode(error) === "ENOENT" ? null : Promise.reject(error)));
 }

@@ -4,6 +4,8 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs"
 import * as path from "node:path";
 import { isError, errorMessage } from "../../base/cross-realm-type-checks.js";
 import { sizeText } from "../../format/sizes.js";
+import { UsageError } from "../../base/user-error.js";
+import { absolutePath } from "../process/args-env-stdio.js";
 
 const CHUNK_BYTES = 64 * 1024;
 
@@ -126,4 +128,11 @@ export function readStoreFile(from: string, inDirectory: readonly string[]): Uin
 /** The wall clock time, for checking certificate validity. */
 export function wallMs(): number {
   return Date.now();
+}
+
+/** @param option the command-line option, for the error message @throws UsageError */
+export function readFileOf(option: string, path: string, maxBytes?: number): Uint8Array {
+  const found = readInputFile(absolutePath(path), maxBytes);
+  if ("wrong" in found) throw new UsageError(`${option}: ${found.wrong}`);
+  return found;
 }

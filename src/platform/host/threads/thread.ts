@@ -15,7 +15,7 @@ export interface RoleThread {
    */
   readonly started: Promise<unknown>;
   /** Sends a request to the thread; rejects with the error of its handler, or when the thread ends. */
-  ask(question: string, argument?: unknown): Promise<unknown>;
+  ask(question: string, argument?: unknown, transfer?: readonly ArrayBuffer[]): Promise<unknown>;
   /** Called for unsolicited messages from the thread. */
   onMessage(callback: (fact: unknown) => void): void;
   /** Called once when the thread has ended, with its uncaught error if there is one. */
@@ -113,12 +113,12 @@ export function startThread(options: {
   return {
     rpcPort: port1,
     started,
-    ask: (question, argument) =>
+    ask: (question, argument, transfer) =>
       new Promise((resolve, reject) => {
         if (ended) return reject(new Error(`the thread ${options.name} has ended`));
         const id = questions++;
         asked.set(id, { resolve, reject });
-        worker.postMessage({ id, question, argument } satisfies Question);
+        worker.postMessage({ id, question, argument } satisfies Question, transfer);
       }),
     onMessage: (callback) => (onMessage = callback),
     onExit: (callback) => (onExit = callback),
@@ -126,8 +126,11 @@ export function startThread(options: {
   };
 }
 
-/** For a thread started by `startThread`; null in the main thread. */
-export function threadSide(): ThreadSide | null {
+/**
+ * For a thread started by `startThread`; null in the main thread.
+ * @param transferOf selects the buffers of a handler's result that are moved instead of copied
+ */
+export function threadSide(transferOf?: (value: unknown) => readonly ArrayBuffer[]): ThreadSide | null {
   const port = parentPort;
   if (port === null) return null;
   const { data, rpcPort } = workerData as StartData; // set by startThread
@@ -138,7 +141,8 @@ export function threadSide(): ThreadSide | null {
     try {
       const handler = handlers.get(question);
       if (handler === undefined) throw new Error(`no handler for ${question}`);
-      send({ kind: "answer", id, value: await handler(argument) });
+      const value = await handler(argument);
+      port.postMessage({ kind: "answer", id, value } satisfies FromThread, transferOf?.(value));
     } catch (error) {
       send({ kind: "no-answer", id, error: errorFacts(error) });
     }

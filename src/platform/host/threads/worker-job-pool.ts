@@ -80,7 +80,7 @@ export function makeOffload(
   return { offload: (...given) => runWith(new Map())(...given), worker: () => inlineWorker(runWith) };
 }
 
-function isModule(jobs: Jobs): jobs is { readonly module: string } {
+export function isModule(jobs: Jobs): jobs is { readonly module: string } {
   return typeof jobs["module"] === "string";
 }
 

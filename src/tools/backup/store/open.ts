@@ -1,8 +1,9 @@
 /** Opens the store that a command line names. */
-import { absolutePath, environment, homePath } from "../../../platform/host/process/args-env-stdio.js";
+import { directoryOf, isBucketUrl, isDirectoryName } from "../../../platform/host/object-store/location.js";
+import { environment } from "../../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { DirectoryStore } from "./local-directory-store.js";
-import type { StoreOptions } from "./options.js";
+import type { StoreOptions } from "../../../platform/host/object-store/s3/options.js";
 import type { Store } from "./store.js";
 
 /**
@@ -17,15 +18,13 @@ export async function openStore(
   options: StoreOptions = {},
   note: (text: string) => void = () => undefined,
 ): Promise<Store> {
-  if (/^\s*s3:\/\//i.test(location)) {
+  if (isBucketUrl(location)) {
     const { openBucket } = await import("./s3/bucket-store.js");
     return openBucket(location, options, environment(), { note });
   }
-  // A mistyped URL must not create a directory named `s3:` in a short-lived container. A single letter is a Windows
-  // drive.
-  if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))
+  if (!isDirectoryName(location))
     throw new UsageError(
       "the backup location must be a directory or s3://bucket/prefix; specify the server with --s3-endpoint",
     );
-  return new DirectoryStore(absolutePath(homePath(location)));
+  return new DirectoryStore(directoryOf(location));
 }

@@ -2,13 +2,21 @@
  * The interface of a backup store: objects with keys, in a directory or an S3 bucket.
  *
  *   openStore (open.ts) ──▶ local-directory-store.ts ──▶ platform/host/disk/owner-only-directory.ts
- *                      └──▶ s3/bucket-store.ts ──▶ platform/host/http/client.ts
+ *                      └──▶ s3/bucket-store.ts ──▶ platform/host/object-store/s3/client.ts
  *
  * A key consists of names joined by `/`, none of which is empty, `.` or `..`. No key may be the parent directory of
  * another, like `a` and `a/b`. Calls may run concurrently. A store retries transient failures itself, so a StoreError
  * is final.
  */
-import { UserError } from "../../../client/cluster/errors.js";
+import {
+  byKey,
+  GET_MAX_BYTES,
+  isKey,
+  type Range,
+  StoreError,
+} from "../../../platform/host/object-store/keys-and-errors.js";
+
+export { byKey, GET_MAX_BYTES, isKey, type Range, StoreError };
 
 export interface Store {
   /** For messages: an absolute path, or `s3://bucket/prefix`. */
@@ -40,12 +48,6 @@ export interface Store {
   close(): void;
 }
 
-/** A byte range in an object. `end` is exclusive, and is capped at the object's size. */
-export interface Range {
-  readonly start: number;
-  readonly end: number;
-}
-
 export interface StoredObject {
   readonly key: string;
   readonly bytes: number;
@@ -55,31 +57,10 @@ export interface StoredObject {
   readonly archivedIn?: string;
 }
 
-export class StoreError extends UserError {
-  constructor(
-    readonly code: "missing" | "archived" | "refused" | "bad-key" | "too-large" | "failed",
-    message: string,
-  ) {
-    super(message);
-  }
-}
-
 export const isArchived = (error: unknown): error is StoreError =>
   error instanceof StoreError && error.code === "archived";
 
 export const isRejected = (error: unknown): boolean => error instanceof StoreError && error.code === "refused";
-
-export const GET_MAX_BYTES = 1024 ** 3;
-/** S3's limit, which includes the prefix of the location. */
-const KEY_MAX_BYTES = 1024;
-/** The limit of most file systems. */
-const NAME_MAX_BYTES = 255;
-
-export function isKey(key: string): boolean {
-  const isName = (name: string) =>
-    !/^\.{0,2}$|[\p{Cc}\p{Cs}\\]/u.test(name) && Buffer.byteLength(name) <= NAME_MAX_BYTES;
-  return Buffer.byteLength(key) <= KEY_MAX_BYTES && key.split("/").every(isName);
-}
 
 /** Prevents path traversal, because keys are also read from manifests. @throws StoreError */
 export function checkKey(key: string): void {
@@ -103,5 +84,3 @@ export async function getWhole(store: Store, key: string, range?: Range): Promis
   }
   return Buffer.concat(chunks, bytes);
 }
-
-export const byKey = (a: StoredObject, b: StoredObject): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);

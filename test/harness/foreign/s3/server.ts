@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { vi } from "vitest";
-import { sha256, sign } from "../../../../src/tools/backup/store/s3/sign.js";
+import { sha256, sign } from "../../../../src/platform/host/object-store/s3/sign.js";
 
 export const IS_MINIO = process.env["S3_SERVER"] === "minio";
 /** The slow checks too. */

@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Semaphore } from "../../../../src/platform/base/semaphore.js";
-import type { StoreOptions } from "../../../../src/tools/backup/store/options.js";
+import type { StoreOptions } from "../../../../src/platform/host/object-store/s3/options.js";
 import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket-store.js";
-import type { Environment } from "../../../../src/tools/backup/store/s3/profile.js";
+import type { Environment } from "../../../../src/platform/host/object-store/s3/profile.js";
 import { HttpClient, type HttpRequest } from "../../../../src/platform/host/http/client.js";
 import {
   bytesOf,

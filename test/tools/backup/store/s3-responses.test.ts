@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { openBucket, type Tuning } from "../../../../src/tools/backup/store/s3/bucket-store.js";
-import { ATTEMPTS } from "../../../../src/tools/backup/store/s3/client.js";
-import type { Environment } from "../../../../src/tools/backup/store/s3/profile.js";
+import { ATTEMPTS } from "../../../../src/platform/host/object-store/s3/client.js";
+import type { Environment } from "../../../../src/platform/host/object-store/s3/profile.js";
 import { Authority } from "../../../protocol/security/certificates.js";
 import { bytesOf, keysOf } from "./contract.js";
 

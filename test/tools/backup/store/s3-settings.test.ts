@@ -3,11 +3,11 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import type { StoreOptions } from "../../../../src/tools/backup/store/options.js";
-import { credentialSource } from "../../../../src/tools/backup/store/s3/credentials.js";
-import { type Environment, readProfile } from "../../../../src/tools/backup/store/s3/profile.js";
-import { sha256, sign } from "../../../../src/tools/backup/store/s3/sign.js";
-import { authoritiesOf, targetOf } from "../../../../src/tools/backup/store/s3/endpoint.js";
+import type { StoreOptions } from "../../../../src/platform/host/object-store/s3/options.js";
+import { credentialSource } from "../../../../src/platform/host/object-store/s3/credentials.js";
+import { type Environment, readProfile } from "../../../../src/platform/host/object-store/s3/profile.js";
+import { sha256, sign } from "../../../../src/platform/host/object-store/s3/sign.js";
+import { authoritiesOf, targetOf } from "../../../../src/platform/host/object-store/s3/endpoint.js";
 
 const work = fs.mkdtempSync(join(tmpdir(), "kontiki-aws-"));
 afterAll(() => fs.rmSync(work, { recursive: true }));

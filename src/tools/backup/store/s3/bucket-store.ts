@@ -1,5 +1,5 @@
 /**
- * A backup store in a bucket on any S3-compatible server.
+ * A backup store in a bucket on any S3-compatible server. The client is in platform/host/object-store/s3.
  *
  *   profile.ts ──▶ endpoint.ts, credentials.ts             endpoint and credentials
  *   bucket-store.ts, upload.ts, download.ts ──▶ client.ts  signs (sign.ts), sends, retries (errors.ts)
@@ -8,7 +8,7 @@ import { HttpClient } from "../../../../platform/host/http/client.js";
 import { wallMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { pause } from "../../../../platform/host/process/args-env-stdio.js";
 import { nullOnError } from "../../../../client/cluster/errors.js";
-import { type StoreOptions, wordsOf } from "../options.js";
+import { type StoreOptions, wordsOf } from "../../../../platform/host/object-store/s3/options.js";
 import {
   byKey,
   checkKey,
@@ -21,16 +21,16 @@ import {
   StoreError,
 } from "../store.js";
 import { Archive, type Listed } from "./detect-archived-objects.js";
-import { S3Client } from "./client.js";
-import { credentialSource } from "./credentials.js";
-import { download } from "./download.js";
-import { S3Fault } from "./errors.js";
-import { type Environment, readProfile } from "./profile.js";
-import type { Fields } from "./sign.js";
-import { authoritiesOf, targetOf } from "./endpoint.js";
-import type { Surroundings } from "./transport.js";
+import { S3Client } from "../../../../platform/host/object-store/s3/client.js";
+import { credentialSource } from "../../../../platform/host/object-store/s3/credentials.js";
+import { download } from "../../../../platform/host/object-store/s3/download.js";
+import { S3Fault } from "../../../../platform/host/object-store/s3/errors.js";
+import { type Environment, readProfile } from "../../../../platform/host/object-store/s3/profile.js";
+import type { Fields } from "../../../../platform/host/object-store/s3/sign.js";
+import { authoritiesOf, targetOf } from "../../../../platform/host/object-store/s3/endpoint.js";
+import type { Surroundings } from "../../../../platform/host/object-store/s3/transport.js";
 import { abortUpload, PART_BYTES, Upload } from "./upload.js";
-import { elements, textOf } from "./xml.js";
+import { elements, textOf } from "../../../../platform/host/object-store/s3/xml.js";
 
 const STALL_MS = 60_000;
 

@@ -4,8 +4,8 @@
  */
 import { forEachConcurrently } from "../../concurrency-and-throttling.js";
 import type { StoredObject } from "../store.js";
-import type { S3Client } from "./client.js";
-import { ARCHIVED, S3Fault } from "./errors.js";
+import type { S3Client } from "../../../../platform/host/object-store/s3/client.js";
+import { ARCHIVED, S3Fault } from "../../../../platform/host/object-store/s3/errors.js";
 
 const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE"];
 const TIERING = "INTELLIGENT_TIERING";

@@ -2,9 +2,9 @@
 import { toHex } from "../../../../platform/base/bytes.js";
 import { SYSTEM_RANDOM } from "../../../../platform/host/random.js";
 import { StoreError } from "../store.js";
-import type { S3Client, S3Request } from "./client.js";
-import { notS3, S3Fault } from "./errors.js";
-import { escaped, textOf } from "./xml.js";
+import type { S3Client, S3Request } from "../../../../platform/host/object-store/s3/client.js";
+import { notS3, S3Fault } from "../../../../platform/host/object-store/s3/errors.js";
+import { escaped, textOf } from "../../../../platform/host/object-store/s3/xml.js";
 
 /** An upload holds two parts in memory: one is filled while the other is sent. */
 export const PART_BYTES = 16 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /** Sends signed requests to one bucket, with retries. */
 import { createHash } from "node:crypto";
-import { backoffMs } from "../../../../platform/base/backoff.js";
-import type { HttpResponse } from "../../../../platform/host/http/client.js";
-import { SYSTEM_RANDOM } from "../../../../platform/host/random.js";
-import { StoreError } from "../store.js";
+import { backoffMs } from "../../../base/backoff.js";
+import type { HttpResponse } from "../../http/client.js";
+import { SYSTEM_RANDOM } from "../../random.js";
+import { StoreError } from "../keys-and-errors.js";
 import type { CredentialSource } from "./credentials.js";
 import { type ErrorResponse, notS3, responseFault, S3Fault } from "./errors.js";
 import { type Credentials, encodePath, encodeQuery, type Fields, sha256, sign } from "./sign.js";
@@ -29,6 +29,8 @@ export interface S3Request {
   readonly query?: Fields;
   readonly headers?: Fields;
   readonly body?: Uint8Array;
+  /** Saves the SHA-256 of a PUT. The signed MD5 still protects the body. */
+  readonly isHashedOnce?: boolean;
 }
 
 export class S3Client {
@@ -87,7 +89,8 @@ export class S3Client {
     // Not every server compares the signed SHA-256 with the body, and buckets with Object Lock require the MD5.
     const md5 = method === "PUT" && { "content-md5": createHash("md5").update(body).digest("base64") };
     const headers = { ...request.headers, ...md5, host: this.#url.host };
-    const unsigned = { method, path, query, headers, bodySha256: sha256(body) };
+    const bodySha256 = request.isHashedOnce === true ? "UNSIGNED-PAYLOAD" : sha256(body);
+    const unsigned = { method, path, query, headers, bodySha256 };
     const response = await send(this.surroundings.http, {
       method,
       origin: this.origin,

@@ -1,6 +1,6 @@
 /** Reads an object or a byte range. An interrupted download resumes if the object is unchanged. */
-import type { HttpResponse } from "../../../../platform/host/http/client.js";
-import { type Range, StoreError } from "../store.js";
+import type { HttpResponse } from "../../http/client.js";
+import { type Range, StoreError } from "../keys-and-errors.js";
 import type { S3Client } from "./client.js";
 import { ARCHIVED, notS3, S3Fault } from "./errors.js";
 import { chunksOf } from "./transport.js";

@@ -1,5 +1,5 @@
-/** The connection options of a backup store. */
-import { quoted } from "../../../platform/format/shell-quoting.js";
+/** The connection options of commands that use a bucket. */
+import { quoted } from "../../../format/shell-quoting.js";
 
 export interface StoreOptions {
   readonly s3Endpoint?: string;

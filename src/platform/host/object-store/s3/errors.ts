@@ -1,6 +1,6 @@
 /** Classifies failed S3 requests: whether to retry, and what the user can do. */
-import { errorCode, errorMessage } from "../../../../platform/base/cross-realm-type-checks.js";
-import { durationText } from "../../../../platform/format/durations.js";
+import { errorCode, errorMessage } from "../../../base/cross-realm-type-checks.js";
+import { durationText } from "../../../format/durations.js";
 import { textOf } from "./xml.js";
 
 /** The failure of a single attempt. */

@@ -1,6 +1,6 @@
 /** Exchanges a Kubernetes service account token for temporary keys, using STS AssumeRoleWithWebIdentity. */
-import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
-import { readFileOf } from "../../../common/input-file.js";
+import { decodeText } from "../../../base/detect-text-encoding.js";
+import { readFileOf } from "../../disk/read-user-file.js";
 import type { WebIdentity } from "./credentials.js";
 import { notS3, responseFault, S3Fault } from "./errors.js";
 import { FILE_MAX_BYTES } from "./profile.js";

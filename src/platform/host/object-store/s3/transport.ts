@@ -1,5 +1,5 @@
 /** HTTP helpers shared by the S3 and STS clients. */
-import type { Http, HttpRequest, HttpResponse } from "../../../../platform/host/http/client.js";
+import type { Http, HttpRequest, HttpResponse } from "../../http/client.js";
 import { notS3, transportFault } from "./errors.js";
 
 /** The client's external dependencies. */

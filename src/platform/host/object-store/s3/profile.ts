@@ -1,9 +1,9 @@
 /** Reads the AWS configuration: environment variables, and a profile in the shared credentials and config files. */
-import { errorMessage } from "../../../../platform/base/cross-realm-type-checks.js";
-import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
-import { readInputFile } from "../../../../platform/host/disk/read-user-file.js";
-import { homePath } from "../../../../platform/host/process/args-env-stdio.js";
-import { UsageError } from "../../../../client/cluster/errors.js";
+import { errorMessage } from "../../../base/cross-realm-type-checks.js";
+import { decodeText } from "../../../base/detect-text-encoding.js";
+import { readInputFile } from "../../disk/read-user-file.js";
+import { homePath } from "../../process/args-env-stdio.js";
+import { UsageError } from "../../../base/user-error.js";
 
 export type Environment = { readonly [name: string]: string | undefined };
 

@@ -1,10 +1,11 @@
 /** Resolves the bucket and endpoint from the location, options, environment and profile, in that order. */
-import { decodeText } from "../../../../platform/base/detect-text-encoding.js";
-import { homePath } from "../../../../platform/host/process/args-env-stdio.js";
-import { UsageError } from "../../../../client/cluster/errors.js";
-import { readFileOf } from "../../../common/input-file.js";
-import type { StoreOptions } from "../options.js";
-import { isKey } from "../store.js";
+import { decodeText } from "../../../base/detect-text-encoding.js";
+import { homePath } from "../../process/args-env-stdio.js";
+import { UsageError } from "../../../base/user-error.js";
+import { readFileOf } from "../../disk/read-user-file.js";
+import type { StoreOptions } from "./options.js";
+import { isKey } from "../keys-and-errors.js";
+import { isBucketName } from "../location.js";
 import { type Environment, FILE_MAX_BYTES, type Profile, variable } from "./profile.js";
 
 export interface Target {
@@ -81,7 +82,7 @@ export function authoritiesOf(options: StoreOptions, environment: Environment, p
 /** Errors here and in `parseEndpoint` do not quote the input, which may contain a secret. */
 function parseLocation(location: string): Pick<Target, "bucket" | "prefix"> {
   const [bucket = "", ...path] = location.trim().slice("s3://".length).split("/");
-  if (!/^[a-z\d][\w.-]{1,254}$/i.test(bucket))
+  if (!isBucketName(bucket))
     throw new UsageError(
       "expected s3://bucket or s3://bucket/prefix; specify the server with --s3-endpoint, and credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
     );

@@ -2,7 +2,7 @@
  * Finds credentials in the same order as AWS's tools: --s3-profile, keys in environment variables, a web identity
  * token, then AWS_PROFILE or the default profile. Instance and container metadata services are not queried.
  */
-import { UsageError } from "../../../../client/cluster/errors.js";
+import { UsageError } from "../../../base/user-error.js";
 import { type Environment, type Profile, variable } from "./profile.js";
 import type { Credentials } from "./sign.js";
 import { configuredEndpoint, isAmazonS3 } from "./endpoint.js";
@@ -22,6 +22,7 @@ export interface WebIdentity {
 
 /** A profile with one of these settings has no static keys, or uses a different identity than its keys. */
 const UNSUPPORTED = ["role_arn", "sso_session", "sso_start_url", "credential_process", "login_session"] as const;
+export const BACKUP_SESSION = "kontiki-backup";
 const EXPORT = 'eval "$(aws configure export-credentials --format env)"';
 
 /** @param isProfileGiven whether --s3-profile was specified @throws UsageError */
@@ -79,5 +80,5 @@ function webIdentityIn(from: string, lookup: Lookup, endpoint: () => URL | null)
     throw new UsageError(
       `${from}: missing AWS_ENDPOINT_URL_STS: the URL of the service that exchanges the token for credentials, which on AWS is https://sts.REGION.amazonaws.com`,
     );
-  return { kind: "web-identity", from: `role ${role}`, tokenFile, role, session: session ?? "kontiki-backup", sts };
+  return { kind: "web-identity", from: `role ${role}`, tokenFile, role, session: session ?? BACKUP_SESSION, sts };
 }
