@@ -3,6 +3,7 @@
  * controller session (`Coordination`), which is started here.
  */
 import { grownMaxBytes } from "../broker/log/journal/sizing.js";
+import { TieredStorage } from "../broker/tier/tiered-storage.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
 import { Admission } from "../broker/server/delay-requests-until-ready.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
@@ -148,13 +149,16 @@ export async function startBroker(
     links: peers,
     transactions: () => transactions,
   });
+  const storage = { nodeId, coordination, directories, settings, defaults: settings.defaults };
+  const tier: TieredStorage = new TieredStorage(world, {
+    ...storage,
+    url: settings.text("remote.log.storage.url") ?? "",
+    watch: ({ topicId, partition }, onMove) => replicas.watch(topicId, partition, onMove),
+  });
   const replicas = new ReplicaManager(world, {
-    nodeId,
+    ...storage,
     incarnation,
-    coordination,
-    directories,
-    settings,
-    defaults: settings.defaults,
+    tier,
     listener: config.interBrokerListener,
     tls: config.peerTls,
     verifier,
@@ -222,6 +226,7 @@ export async function startBroker(
     authorizer,
     authenticator: new Authenticator(world, coordination, config.settings),
     replicas,
+    tier,
     fetchSessions: new FetchSessions(
       () => settings.number("max.incremental.fetch.session.cache.slots"),
       () => world.random.fraction(),
@@ -298,6 +303,7 @@ export async function startBroker(
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,
     heapBytes: usableHeapBytes(world.memoryBudget.limits),
+    ...(tier.bucket.store === null ? {} : { hasBucket: true }),
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
@@ -341,7 +347,7 @@ export async function startBroker(
       admission.close();
       await closed;
       services.authenticator.close();
-      await replicas.close();
+      await Promise.all([tier.close(), replicas.close()]);
       await directories.each((one) => one.close(coordination.brokerEpoch ?? -1n));
     },
   };

@@ -15,7 +15,7 @@ import type { CompactedMark } from "./compact/compacted-offset-checkpoint.js";
 import type { PooledFile } from "./files/file-pool.js";
 import type { CorruptRange } from "./recover/corrupt-range.js";
 import type { LeaderEpochCache } from "./leader-epoch-cache.js";
-import { LogError, type LogSettings, type RecoveryReport } from "./types.js";
+import { LogError, type LogSettings, type RecoveryReport, type TieredRange } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
 import { readMarker, type Marker } from "./producers/aborted-transaction-index-format.js";
 import type { Producers } from "./producers/producer-state.js";
@@ -61,6 +61,8 @@ class MutableLogState {
 
   /** The log start offset. Invariant: start <= end. It may exceed durableEnd and writtenEnd after DeleteRecords. */
   start: number;
+  /** Null for an untiered log. Leader epochs are kept back to its start, so that followers can find a divergence. */
+  tiered: TieredRange | null;
   /** The log start offset that survives a crash. Invariant: durableStart <= start. */
   durableStart: number;
   /** The log end offset, including batches in the write queue. */
@@ -125,7 +127,8 @@ class MutableLogState {
     this.compactedTo = recovered.compactedTo;
     this.epochsVersion = recovered.epochsChanged ? 1 : 0;
     this.touched = !recovered.report.clean || recovered.epochsChanged;
-    if (this.#epochs.truncateFromStart(this.start)) this.epochsVersion++;
+    this.tiered = settings.mayBeTiered === true ? { start: 0, end: 0 } : null;
+    this.#trimEpochs();
   }
 
   get active(): Segment {
@@ -269,8 +272,17 @@ class MutableLogState {
   raiseStart(to: number): void {
     assert(to >= this.start && to <= this.end, "start rises, at most to end");
     this.start = to;
-    if (this.#epochs.truncateFromStart(to)) this.epochsVersion++;
+    this.#trimEpochs();
     this.touched = true;
+  }
+
+  setTiered(range: TieredRange | null): void {
+    this.tiered = range;
+    this.#trimEpochs();
+  }
+
+  #trimEpochs(): void {
+    if (this.#epochs.truncateFromStart(Math.min(this.start, this.tiered?.start ?? Infinity))) this.epochsVersion++;
   }
 
   markStartDurable(start: number): void {

@@ -28,6 +28,7 @@ import { LogWriter } from "./append/log-writer.js";
 import { LogCompaction } from "./compact/log-compaction.js";
 import type { CompactionParts } from "./compact/types.js";
 import { LogStart } from "./delete/log-start.js";
+import type { SegmentFacts } from "./delete/retention.js";
 import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
@@ -47,10 +48,11 @@ import type { PlanOptions } from "./read/locate-batches-to-read.js";
 import { ReadPlanner } from "./read/read-planner.js";
 import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
 import { LogRepair } from "./recover/open-log-corruption-handling.js";
+import { readResumePoint, type ResumePoint } from "./resume-point.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
 import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
-import type { RecoveryReport, TimestampHit } from "./types.js";
+import type { RecoveryReport, TieredRange, TimestampHit } from "./types.js";
 
 export * from "./types.js";
 
@@ -121,7 +123,14 @@ export class PartitionLog implements CheckpointedLog {
   // These getters cast without validation: the offsets come from validated batches, and are read dozens of times per
   // record.
 
-  /** The log start offset. */
+  /** The log start offset that clients see. It differs from `start` only in a tiered log. */
+  get visibleStart(): Offset {
+    const { start, tiered } = this.#state;
+    if (tiered === null) return start as Offset;
+    return (tiered.start < tiered.end ? tiered.start : Math.max(tiered.start, start)) as Offset;
+  }
+
+  /** The first offset on this disk. */
   get start(): Offset {
     return this.#state.start as Offset;
   }
@@ -369,7 +378,7 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   /** Oldest first; the last is the active one. */
-  get segments(): readonly Readonly<Pick<Segment, "base" | "next" | "bytes" | "lastAppendMs">>[] {
+  get segments(): readonly Readonly<Pick<Segment, "base" | "next" | "bytes" | "lastAppendMs" | "indexed">>[] {
     return this.#state.segments;
   }
 
@@ -402,7 +411,8 @@ export class PartitionLog implements CheckpointedLog {
       this.repair.age();
       const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
       if (active.bytes > 0 && ageMs > settings.segmentMs && !diskSpace.isFull) this.#appender.roll();
-      if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
+      if (settings.cleanupDelete && this.#state.tiered === null)
+        await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
       if (this.#writer.isFree && !diskSpace.isFull) await unlessExhausted(() => this.#saver.saveIndexes());
     });
@@ -414,6 +424,33 @@ export class PartitionLog implements CheckpointedLog {
    */
   forgetSequences(since: number): void {
     this.#state.producers.forgetSequences(since);
+  }
+
+  // ---- tiered storage
+
+  /** `maintain` applies no retention to a tiered log, because it does not know the segments in the bucket. */
+  setTiered(range: TieredRange | null): void {
+    this.#state.setTiered(range);
+  }
+
+  /** The segments, with the timestamps that `maintain` has verified. */
+  retentionFacts(): readonly SegmentFacts[] {
+    return this.#logStart.retentionFacts();
+  }
+
+  /** Like `raiseStart`, but skipped if the log is closed or waiting for disk space. */
+  dropLocal(to: number): Promise<void> {
+    return this.#lane.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
+  }
+
+  /** The state at the base offset of a segment. */
+  resumePoint(at: number): ResumePoint {
+    return readResumePoint(this.#state, this.parts.files, at);
+  }
+
+  /** Empties the log, and continues with another replica's state. */
+  restartAt(point: ResumePoint): Promise<void> {
+    return this.#truncating(() => this.#truncation.restartAt(point));
   }
 
   // ---- checkpoints and closing

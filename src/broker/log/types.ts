@@ -201,6 +201,14 @@ export interface LogSettings {
   readonly flushMs: number;
   readonly maxMessageBytes: number;
   readonly producerExpirationMs: number;
+  /** Set while the topic's metadata is unknown. The log then keeps all leader epochs until `setTiered`. */
+  readonly mayBeTiered?: true;
+}
+
+/** The offsets [start, end) that are in tiered storage. Records below `start` are deleted from both tiers. */
+export interface TieredRange {
+  readonly start: number;
+  readonly end: number;
 }
 
 export type LogErrorCode = "offset-out-of-range" | "corrupt-batch" | "not-contiguous" | "closed";

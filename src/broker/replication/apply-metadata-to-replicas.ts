@@ -17,6 +17,7 @@ import { effectiveMinIsr } from "../../controller/metadata/topic-settings.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
 import { ReplicaDisks } from "./disks/disk-state-change-handler.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
+import { abortLostTransactions, mustRestartAtTier } from "./leader/align-with-tier.js";
 import { mayLead, reportIfRepairable } from "./leader/corrupt-batch-read-handling.js";
 import { skipLostOffsets } from "./leader/skip-lost-offsets.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
@@ -61,6 +62,7 @@ export class ReplicaAssignments {
 
   onImage(image: MetadataImage, previous: MetadataImage | null, changes: ImageChanges): void {
     if (this.#stopped) return;
+    this.replicas.updateTiers();
     if (!this.#registered) return this.#begin(image);
     for (const [topicId, name] of changes.topicsDeleted)
       this.#deleteTopic(topicId, name, previous?.topicById(topicId)?.partitionCount ?? 0);
@@ -210,6 +212,10 @@ export class ReplicaAssignments {
       replica.onIsr(partition);
       return reportIfRepairable(this.world, replica);
     }
+    if (mustRestartAtTier(replica, partition.recovering)) {
+      this.#goOffline(replica, partition);
+      return this.world.own(this.#restartAtTier(replica), "restoring a leader from tiered storage");
+    }
     if (!mayLead(this.world, replica, epoch)) return this.#goOffline(replica, partition);
     this.fetchers.unfollow(replica);
     replica.lead(
@@ -219,6 +225,7 @@ export class ReplicaAssignments {
       this.world.clock.nowMs(),
     );
     skipLostOffsets(this.world, replica, firstNewOffset(this.parts.coordination.image, topic, replica.partition));
+    abortLostTransactions(this.world, replica);
     this.world.logger.info(
       {
         event: "leader-elected",
@@ -231,6 +238,25 @@ export class ReplicaAssignments {
       "became leader",
     );
     this.#announce(replica, { epoch });
+  }
+
+  async #restartAtTier(replica: Replica): Promise<void> {
+    const { role, log, topic, topicId, partition, tier: before } = replica;
+    const { tier, directories, coordination } = this.parts;
+    const isWaiting = () => !this.#stopped && replica.role === role;
+    const isWanted = () => isWaiting() && replica.tier === before;
+    this.world.logger.warn(
+      { topic, partition, end: log.end, to: before?.row.end },
+      "new leader lacks records that are in tiered storage: restarting its log after them",
+    );
+    const point = await tier?.resumePoint(replica, isWanted);
+    if (point != null && isWanted())
+      await directories.attend(
+        log,
+        replica.exclusively(() => log.restartAt(point)),
+      );
+    else await this.world.clock.yield();
+    if (isWaiting()) this.#consider(coordination.image.topicById(topicId)?.partition(partition) ?? null);
   }
 
   #follow(replica: Replica, { leaderEpoch }: PartitionImage, leader: NodeId): void {

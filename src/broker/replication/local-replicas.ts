@@ -2,6 +2,7 @@
  * Opens, configures, maintains and removes this broker's replicas and their logs. apply-metadata-to-replicas.ts decides
  * which replicas exist and what their roles are.
  */
+import { NO_TIERS, rowOf, type TopicTier } from "../../controller/metadata/tier-table.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
@@ -69,6 +70,7 @@ export class LocalReplicas {
   readonly #maintainLater: DeferredTask;
   /** Caches the last topic's rules, because the partitions of a topic are opened and configured together. */
   #lastRules: { readonly image: MetadataImage; readonly topic: string; readonly rules: TopicRules } | null = null;
+  #tiers = NO_TIERS.topics;
   #isUpdatingDirectories = false;
   #closed = false;
 
@@ -150,7 +152,7 @@ export class LocalReplicas {
     await this.parts.directories.each((directory, slot) =>
       openLogs(
         directory,
-        this.#rules("").log,
+        { ...this.#rules("").log, mayBeTiered: true },
         (topicId, partition) => !this.nonDurable.has(keyOf(topicId, partition)),
         (log) => {
           if (slot.failure !== null) return;
@@ -202,6 +204,7 @@ export class LocalReplicas {
   /** Forgets a replica and leaves its log as it is. */
   drop(replica: Replica): void {
     this.#held.delete(replica.key);
+    this.parts.tier?.forget(replica);
     replica.goOffline(replica.epoch as Epoch);
   }
 
@@ -272,6 +275,7 @@ export class LocalReplicas {
       traffic: this.traffic.of(topic),
     });
     this.#held.set(key, replica);
+    this.#setTier(replica, this.parts.coordination.image.tiers.topics.get(topicId));
     this.onOpened(replica);
     this.#maintainLater.ask();
     if (!rules.durable) this.configure(replica);
@@ -359,6 +363,31 @@ export class LocalReplicas {
     this.world.own(listed, "listing non-durable replicas");
   }
 
+  /** Applies the latest rows of tiered storage. */
+  updateTiers(): void {
+    const { image } = this.parts.coordination;
+    const [before, now] = [this.#tiers, (this.#tiers = image.tiers.topics)];
+    if (before === now) return;
+    for (const id of new Set([...before.entries(), ...now.entries()].map(([key]) => key as Uuid))) {
+      const tier = now.get(id);
+      const count = tier === before.get(id) ? 0 : (image.topicById(id)?.partitionCount ?? 0);
+      for (let partition = 0; partition < count; partition++) {
+        const replica = this.#held.get(keyOf(id, partition));
+        if (replica !== undefined && this.#setTier(replica, tier)) replica.notifyMoved();
+      }
+    }
+  }
+
+  /** @returns whether anything changed */
+  #setTier(replica: Replica, topic: TopicTier | undefined): boolean {
+    const tier = topic === undefined ? null : { prefix: topic.prefix, row: rowOf(topic, replica.partition) };
+    replica.log.setTiered(tier?.row ?? null);
+    if (tier?.prefix === replica.tier?.prefix && tier?.row === replica.tier?.row) return false;
+    replica.tier = tier;
+    this.parts.tier?.onChange(replica);
+    return true;
+  }
+
   #rules(topic: string): TopicRules {
     const { image } = this.parts.coordination;
     if (this.#lastRules?.image === image && this.#lastRules.topic === topic) return this.#lastRules.rules;
@@ -381,6 +410,7 @@ export class LocalReplicas {
           replica.log,
           replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
         );
+      if (replica.tier !== null) this.parts.tier?.checkRetention(replica);
       // A segment roll writes its files at the end of the tick, so the time slice does not account for that work.
       if (replica.log.segments.at(-1) !== active) await slice.next();
     }

@@ -39,7 +39,7 @@ const REST_MAX_MS = 10_000;
 const FAST_BYTES_PER_MS = 500_000;
 const CLOSE_CHECK_MAX_MS = 30_000;
 
-export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" | "defaults" | "directories"> {
+export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" | "defaults" | "directories" | "tier"> {
   readonly replicas: Pick<LocalReplicas, "all" | "get" | "lanes">;
   readonly signal: ReplicaSignal;
   readonly compaction: Pick<ReplicaCompaction, "hurry">;
@@ -185,7 +185,7 @@ class PressedDisk {
     const { reserveBytes, totalBytes } = this.#space;
     if (reserveBytes === 0) return;
     // This includes topics without a size limit, because `retention.bytes` may be set after the disk has filled up.
-    const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete);
+    const deleting = this.#pressed(({ rules, tier }) => rules.log.cleanupDelete || tier !== null);
     await closeAll(segmentsToClose(deleting, totalBytes * ACTIVE_SHARE));
   }
 
@@ -208,11 +208,13 @@ class PressedDisk {
     const { clock } = this.world;
     await this.#measure();
     const beganMs = clock.nowMs();
+    await this.#deleteUploaded();
     await this.#shrink();
     const slice = this.world.slices.task("retention under pressure");
     for (const replica of this.#replicas()) {
       if (slice.isOver(replica.log.segments.length)) await slice.next();
       if (this.#isIdle(replica)) await replica.log.maintain({ nowMs: clock.wallMs(), upTo: replica.highWatermark });
+      if (replica.tier !== null) this.parts.tier?.checkRetention(replica);
     }
     const roundMs = clock.nowMs() - beganMs;
     await this.#closeSegments();
@@ -221,6 +223,16 @@ class PressedDisk {
     this.#roundMs = isAtFloor ? roundMs : 0;
     if (isAtFloor) this.#warn();
     else this.#relieveLater.ask();
+  }
+
+  /** Deletes the oldest segments that are also in the bucket. The extra reserve keeps the level from returning soon. */
+  async #deleteUploaded(): Promise<void> {
+    const { freeBytes, nearBytes, reserveBytes } = this.#space;
+    const upTo = (replica: Replica) => this.parts.tier?.deletableEnd(replica) ?? 0;
+    const logs = this.#pressed(({ tier }) => tier !== null).map((log) => ({ ...log, upTo: upTo(log.replica) }));
+    const doomed = segmentsToDelete(logs, { totalBytes: 0, wantedBytes: nearBytes + reserveBytes - freeBytes });
+    for (const [replica, end] of new Map(doomed.map(({ log, segment }) => [log.replica, segment.next])))
+      if (this.#isIdle(replica) && end <= upTo(replica)) await replica.log.deleteBelow(offset(end));
   }
 
   /** @returns true if more disk space is needed but no more segments may be deleted */
@@ -307,9 +319,10 @@ class PressedDisk {
       .map((replica) => ({ replica, segments: replica.log.segments, upTo: replica.lastStable }));
   }
 
-  #yields({ topic, rules }: Replica): boolean {
+  #yields({ topic, rules, tier }: Replica): boolean {
     const { coordination, defaults } = this.parts;
     return (
+      tier === null &&
       yieldsToPressure(rules.log) &&
       !isInternalTopic(topic) &&
       topicSettingText(coordination.image, topic, UNDER_PRESSURE, defaults) === "delete"

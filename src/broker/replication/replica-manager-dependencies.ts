@@ -6,6 +6,7 @@ import type { SettingsReader } from "../../controller/metadata/broker-settings.j
 import type { PeerTls } from "./follower/replica-client.js";
 import type { LogDirectories } from "./log-directories.js";
 import type { SchemaVerifier } from "./schema-verifier.js";
+import type { Tier } from "./tier-interface.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
 
 export type ReplicaSettings = SettingsReader<"number" | "flag">;
@@ -25,4 +26,5 @@ export interface ReplicaManagerParts {
   readonly verifier?: TransactionVerifier;
   /** Omitted if there is no schema registry. Topics that require schemas then reject all records. */
   readonly schemas?: SchemaVerifier;
+  readonly tier?: Tier;
 }

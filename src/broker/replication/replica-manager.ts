@@ -154,6 +154,7 @@ export class ReplicaManager {
       registeredEpoch,
       parts.directories,
       new RackReads(world.clock, { ...parts, replicas: this.#replicas, fetchers: this.#fetchers }),
+      parts.tier,
     );
   }
 
@@ -230,7 +231,9 @@ export class ReplicaManager {
   /** Handles ListOffsets for one partition. */
   listOffset(which: PartitionRef, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
     const found = this.#replicas.findLeader(which);
-    return this.#onDisk(found, listOffset(this.world, found, options), { error: "KAFKA_STORAGE_ERROR" });
+    return this.#onDisk(found, listOffset(this.world, found, options, this.parts.tier), {
+      error: "KAFKA_STORAGE_ERROR",
+    });
   }
 
   /** Handles OffsetForLeaderEpoch for one partition. */
@@ -241,7 +244,7 @@ export class ReplicaManager {
   /** Handles DeleteRecords: waits until every live replica has advanced its log start offset, or until the timeout. */
   deleteRecords(which: PartitionRef, options: DeleteOptions): Promise<DeleteOutcome> {
     const found = this.#replicas.findLeader(which);
-    const deleting = deleteRecords(found, options, this.purgatory, this.parts.coordination);
+    const deleting = deleteRecords(found, options, this.purgatory, this.parts.coordination, this.parts.tier);
     return this.#onDisk(found, deleting, { error: "KAFKA_STORAGE_ERROR", lowWatermark: -1n });
   }
 

@@ -2,6 +2,7 @@
  * One replica on this broker: its log, role and high watermark. It applies the rules in isr-and-watermark-rules.ts to
  * the log.
  */
+import { pendingFrom, type TierRow } from "../../controller/metadata/tier-table.js";
 import { assert } from "../../platform/base/assert.js";
 import {
   epoch as toEpoch,
@@ -82,6 +83,8 @@ export class Replica {
   role: Role = { name: "offline", epoch: toEpoch(-1) };
   /** A follower whose disk is full but that must stay in the ISR, or null. */
   markedFull: NodeId | null = null;
+  /** The partition's committed state in tiered storage, or null for an untiered topic. */
+  tier: { readonly prefix: string; readonly row: TierRow } | null = null;
   /** A follower's high watermark; a leader's is in its view. */
   #mark: number;
   /** The leader's latest high watermark in this epoch, or -1 if none has arrived. It may exceed our synced end. */
@@ -263,7 +266,9 @@ export class Replica {
   /** Becomes leader in the image's epoch. The epoch's start is synced before any record of it is acknowledged. */
   lead(self: NodeId, image: PartitionImage, minIsr: number, nowMs: number): void {
     assert(!this.busy, "a log that is being truncated has no leader");
-    const mark = this.highWatermark;
+    // Only committed records are uploaded or deleted.
+    const tiered = this.tier === null ? 0 : Math.min(pendingFrom(this.tier.row), this.log.durableEnd);
+    const mark = Math.max(this.highWatermark, tiered);
     this.log.beginEpoch(image.leaderEpoch);
     const { since, sinceMs } = this.role.name === "leader" ? this.role : { since: image.leaderEpoch, sinceMs: nowMs };
     const acknowledgedEnd = this.role.name === "leader" ? this.role.view.acknowledgedEnd : 0;

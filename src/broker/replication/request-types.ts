@@ -6,6 +6,7 @@ import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { MemoryClient } from "../../platform/world/memory-budget.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LentBytes, ReadPlan } from "../log/partition-log.js";
+import type { ReadRecords } from "../log/read/read-records.js";
 import type { AppendTrace } from "./leader/append-trace.js";
 import type { StoredRead } from "../log/read/deferred-record-bytes.js";
 import type { ReplicaInspection, Replica, Role } from "./replica.js";
@@ -102,6 +103,11 @@ export interface FetchOptions {
   readonly isolation: Isolation;
   /** The follower that fetches, once its session token is verified; null for consumers. */
   readonly replica: { readonly id: NodeId; readonly brokerEpoch: bigint } | null;
+  /**
+   * Whether a partition may be left empty while its records are downloaded. Other readers would mistake that for a gap,
+   * and get OFFSET_MOVED_TO_TIERED_STORAGE.
+   */
+  readonly acceptsEmpty?: boolean;
   /** Set for a consumer that may fetch from a follower. */
   readonly rack?: ConsumerRack | null;
   /** Receives a function to call when the connection closes, which ends the wait early. */
@@ -110,11 +116,16 @@ export interface FetchOptions {
   readonly trace?: { waits(): void; found(): void } | null;
 }
 
+export interface FetchPlan extends ReadPlan {
+  /** The result, if it does not come from the local log (leader/tiered-reads.ts). */
+  readonly loaded?: ReadRecords | ErrorName;
+}
+
 /** The result of looking up one partition for a fetch, before its records are read. */
 export interface Lookup {
   readonly error: ErrorName;
   readonly replica: Replica | null;
-  readonly plan: ReadPlan | null;
+  readonly plan: FetchPlan | null;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly highWatermark: number;

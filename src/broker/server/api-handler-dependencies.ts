@@ -7,6 +7,7 @@ import type { RegistryRouter } from "../schemas/route-requests-to-leader.js";
 import type { Persister } from "../share/persister.js";
 import type { SharePartitions } from "../share/share-partitions.js";
 import type { ShareCoordinator } from "../share/state/coordinator.js";
+import type { TieredStorage } from "../tier/tiered-storage.js";
 import type { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { Authorizer } from "./authorizer.js";
 import type { ClusterEvents } from "./events/collect-from-all-nodes.js";
@@ -38,6 +39,7 @@ export interface BrokerServices {
   /** For listeners with SASL. */
   readonly authenticator: Authenticator;
   readonly replicas: ReplicaManager;
+  readonly tier: TieredStorage;
   readonly fetchSessions: FetchSessions;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;

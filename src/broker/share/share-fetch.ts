@@ -171,18 +171,18 @@ export class ShareFetch {
       const { partition } = entry;
       const from = partition?.offerTo(this.#wake) ?? null;
       if (partition === null || from === null) continue;
-      hasRead = true;
-      await this.#read(entry, partition, { from, maxBytes: maxBytes - this.#bytes });
+      if (await this.#read(entry, partition, { from, maxBytes: maxBytes - this.#bytes })) hasRead = true;
       if (this.#isWithheld) break;
     }
     return hasRead;
   }
 
+  /** @returns false if the fetch must wait for a download, whose end wakes it */
   async #read(
     entry: Entry,
     partition: SharePartition,
     { from, maxBytes }: Pick<ReadWanted, "from" | "maxBytes">,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { maxRecords, batchSize, isStrict } = this.options;
     const rules = partition.parts.rules();
     const demand = { maxRecords: maxRecords - this.#records, batchSize, isStrict };
@@ -194,6 +194,8 @@ export class ShareFetch {
       upTo: partition.state === null ? from : readEnd(partition.state, demand, rules),
       maxBytes,
     });
+    const isBucketDown = read === "KAFKA_STORAGE_ERROR" && from < partition.replica.log.start;
+    if (read === "OFFSET_MOVED_TO_TIERED_STORAGE" || (isBucketDown && !this.#isDue)) return false;
     if (typeof read !== "string") {
       const bytes = bytesTotal(read.parts);
       const isLeftInLog = bytes >= (this.options.memory?.storedFromBytes(this.#bytes + bytes) ?? Infinity);
@@ -203,6 +205,7 @@ export class ShareFetch {
       else read.release();
     } else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
     else this.#fail(entry, rejection(read));
+    return true;
   }
 
   /** @returns whether records of `read` go into the response */

@@ -239,7 +239,7 @@ export class SharePartition {
     if (role.name !== "leader" || log.isClosed) return this.close(NOT_LEADER);
     if (epoch > this.leaderEpoch + 1) return this.close({ ...NOT_LEADER, isStale: true });
     this.leaderEpoch = epoch;
-    if (this.state !== null) this.change(dropBelow(this.state, log.start));
+    if (this.state !== null) this.change(dropBelow(this.state, log.visibleStart));
     this.#fetches.requeuePassed();
     this.#wakeFirst();
   }
@@ -272,7 +272,7 @@ export class SharePartition {
     this.#validatedMs = this.world.clock.nowMs();
     parts.counts.onLoaded(this.#validatedMs - beganMs);
     this.#writer = new StateWriter(this.world, stored, this.#write);
-    const state = dropBelow(fromStored({ ...stored, startOffset }, parts.rules()), this.replica.log.start);
+    const state = dropBelow(fromStored({ ...stored, startOffset }, parts.rules()), this.replica.log.visibleStart);
     this.change(giveUpExhausted(state, parts.rules()));
     const { topic, partition, log } = this.replica;
     if (state.end > log.end)

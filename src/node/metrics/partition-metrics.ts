@@ -132,7 +132,7 @@ function valuesOf({ role, highWatermark, log }: Replica): readonly number[] | nu
   const flag = (is: boolean) => (is ? 1 : 0);
   return [
     highWatermark,
-    log.start,
+    log.visibleStart,
     isr.length,
     replicas.length,
     flag(isr.length < replicationFactor),

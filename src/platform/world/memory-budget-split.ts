@@ -35,6 +35,7 @@ const OWN_RULES = {
   "record-cache": { of: "process", fraction: 1 / 32, borrowsTo: 3 / 32, maxBytes: 96 * MIB },
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
   compaction: { of: "process", fraction: 1 / 16 },
+  "tiered-storage": { of: "process", fraction: 1 / 16, maxBytes: 128 * MIB },
   // Replicas leave a quarter of the limit for state to the producers and groups that use them.
   partitions: { of: "heap", fraction: OPEN_FILL * STATE_FRACTION },
   "fetch-sessions": { of: "heap", fraction: 0.03 },

@@ -42,6 +42,7 @@ const COORDINATORS = [...METADATA, "controller/raft", "controller/quorum", "cont
 const REPLICAS = [...METADATA, "broker/log", "broker/replication"];
 const BROKER = [
   ...REPLICAS,
+  "broker/tier",
   "broker/shards",
   "broker/transactions",
   "broker/share",
@@ -78,6 +79,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
 
   "broker/log": [...WIRE, RECORDS], // has not heard of replicas
   "broker/replication": [...WIRE, RECORDS, "client/connection", ...METADATA, "broker/log"],
+  "broker/tier": [...WIRE, RECORDS, ...REPLICAS],
   "broker/shards": [...WIRE, RECORDS, ...REPLICAS],
   "broker/transactions": [...WIRE, ...REPLICAS, "broker/shards"],
   "broker/share": [...WIRE, RECORDS, ...REPLICAS, "broker/shards"],

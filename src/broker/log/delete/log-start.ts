@@ -16,7 +16,7 @@ import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
-import { deletions, expiredSegments } from "./retention.js";
+import { deletions, expiredSegments, type SegmentFacts } from "./retention.js";
 import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
 
 /** Retention drops this many segments in one turn of the event loop. */
@@ -186,21 +186,26 @@ export class LogStart {
     return state.cuts === cuts;
   }
 
+  retentionFacts(): readonly SegmentFacts[] {
+    const { retentionMs } = this.state.settings;
+    const expiry = expiryOf(this.services.world);
+    const timeOf = (segment: Segment) =>
+      segment.max === undefined || segment.maxCheck === "partial" ? -1 : segment.timeMs(segment.max, expiry);
+    return this.state.segments.map((segment) => ({
+      base: segment.base,
+      next: segment.next,
+      bytes: segment.bytes,
+      maxTimestampMs: retentionMs < 0 || segment.written < segment.bytes ? -1 : timeOf(segment),
+    }));
+  }
+
   /**
    * Deletes segments beyond `retention.ms` and `retention.bytes`.
    * @param roll seals the active segment, which may have expired too
    */
   async applyRetention(options: { readonly nowMs: number; readonly upTo: number }, roll: () => void): Promise<void> {
     const { retentionMs, retentionBytes } = this.state.settings;
-    const expiry = expiryOf(this.services.world);
-    const timeOf = (segment: Segment) =>
-      segment.max === undefined || segment.maxCheck === "partial" ? -1 : segment.timeMs(segment.max, expiry);
-    const facts = this.state.segments.map((segment) => ({
-      base: segment.base,
-      next: segment.next,
-      bytes: segment.bytes,
-      maxTimestampMs: retentionMs < 0 || segment.written < segment.bytes ? -1 : timeOf(segment),
-    }));
+    const facts = this.retentionFacts();
     const { start: before } = this.state;
     const rule = { ...options, retentionMs, retentionBytes, start: before };
     const expired = expiredSegments(facts, rule).slice(0, ROUND_SEGMENTS_MAX);
@@ -208,7 +213,7 @@ export class LogStart {
     if (count === 0) return;
     if (count === this.state.segments.length) await this.closeSegment(roll);
     const start = this.state.segments[count]?.base ?? this.state.end;
-    if (start <= this.state.start) return this.dropSegments();
+    if (start <= this.state.start || this.state.tiered !== null) return this.dropSegments();
     await this.raise(start);
     const where = parsePartitionDirName(this.state.key);
     for (const { limit, ...gone } of deletions(facts, expired, before)) {

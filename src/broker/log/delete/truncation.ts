@@ -10,11 +10,12 @@ import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName, SUSPECT } from "../files/file-names.js";
 import { replaceByCopy } from "../files/hard-link-to-copy.js";
-import { writeMarkerFile } from "../files/small-files.js";
+import { syncFile, writeMarkerFile } from "../files/small-files.js";
 import { scanStart, segmentOf } from "../read/find-batch.js";
 import { scanIntact } from "../recover/find-first-corrupt-batch.js";
 import { rebuildProducers } from "../recover/rebuild-producers-and-transactions.js";
 import { truncatedSegment } from "../recover/reindex-start-position.js";
+import type { ResumePoint } from "../resume-point.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
@@ -52,7 +53,7 @@ export class Truncation {
       return this.lane.retryWhileFull(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     }
     const copiesAgain = this.#mustCopyAgain(to);
-    if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
+    if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#emptyInPlace() : this.#cut(point));
     state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
     await this.lane.retryWhileFull(() => this.files.saveEpochs(state));
   }
@@ -80,6 +81,36 @@ export class Truncation {
     this.state.clearEpochs();
     await this.#empty(start);
     await this.lane.retryWhileFull(() => this.files.saveEpochs(this.state));
+  }
+
+  /**
+   * Restarts the log at the end of its tier. The leader epochs are removed first and written last, so a log that a
+   * crash has left without its producer state has none, and is restarted again.
+   */
+  async restartAt({ offset, epochs, snapshot, producers }: ResumePoint): Promise<void> {
+    const { state, files, lane } = this;
+    await lane.retryWhileFull(() => this.writer.settle());
+    if (state.start < state.end) await this.#emptyInPlace();
+    state.clearEpochs();
+    await lane.retryWhileFull(() => files.saveEpochs(state));
+    await this.#empty(offset);
+    const written = [
+      { name: segmentName(offset, "producers"), bytes: producers },
+      { name: segmentName(offset, "snapshot"), bytes: snapshot },
+    ];
+    await lane.retryWhileFull(() => files.writeSnapshot(offset, written, state.segments));
+    for (const { name } of written) await syncFile(this.services.disk, files.path(name));
+    await this.services.disk.syncDirectory(files.directory);
+    await this.#rebuildProducers();
+    for (const { epoch, start } of epochs) state.beginEpoch(epoch, start);
+    await lane.retryWhileFull(() => files.saveEpochs(state));
+  }
+
+  /** The snapshot at the local start of a tiered log is kept, because the earlier records still exist. */
+  async #emptyInPlace(): Promise<void> {
+    const keepsSnapshot = this.state.tiered !== null;
+    await this.#empty(this.state.start, keepsSnapshot);
+    if (keepsSnapshot) await this.#rebuildProducers();
   }
 
   /**
@@ -132,6 +163,10 @@ export class Truncation {
     await this.lane.retryWhileFull(() => indexes.write(segment));
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
     await this.lane.retryWhileFull(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
+    await this.#rebuildProducers();
+  }
+
+  async #rebuildProducers(): Promise<void> {
     const at = {
       directory: this.files.directory,
       snapshots: this.files.snapshots,
@@ -145,7 +180,7 @@ export class Truncation {
   }
 
   /** Removes all batches; the next one begins at `start`. */
-  async #empty(start: number): Promise<void> {
+  async #empty(start: number, keepsSnapshot = false): Promise<void> {
     const quarantined = this.#hasCorruptionFrom(this.state.start);
     await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
@@ -159,7 +194,7 @@ export class Truncation {
     });
     const gone = this.state.reset(segment);
     this.writer.restart(segment);
-    await this.files.removeSnapshots(() => true);
+    await this.files.removeSnapshots((at) => !keepsSnapshot || at !== start);
     await this.#removeSegments(gone, quarantined);
     await this.services.disk.syncDirectory(this.files.directory);
     await this.files.compacted.remove(); // only after all compacted segments are gone

@@ -45,6 +45,8 @@ export type FollowerStep =
   | { readonly do: "set-aside"; readonly from: number }
   /** The logs have no offsets in common: start again at the leader's log start. */
   | { readonly do: "reset"; readonly start: number }
+  /** The next records are in tiered storage: restart the log with the state that the leader has sent. */
+  | { readonly do: "restart-at-tier" }
   /** Our log is empty and its start lies within the leader's first batch: append that batch, and keep the start. */
   | { readonly do: "start-within-batch" }
   /** Append any records, then adopt the leader's high watermark and log start offset. */
@@ -60,6 +62,8 @@ export function onReply(log: FollowerLog, reply: LeaderReply): FollowerStep {
       return { do: "reset", start: reply.logStart };
     return { do: "delay" };
   }
+  if (reply.error === "OFFSET_MOVED_TO_TIERED_STORAGE")
+    return { do: log.isCorrupt && log.isElectable ? "delay" : "restart-at-tier" };
   // An epoch that no leader has had comes from a corrupt epoch checkpoint. All its entries from there on are wrong.
   if (reply.error === "UNKNOWN_LEADER_EPOCH" && log.lastEpoch > log.newestLeaderEpoch)
     return setAside(log, Math.max(log.start, log.endOfEpoch(log.newestLeaderEpoch).end));

@@ -6,6 +6,7 @@ import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { baseOffsetAt, isIntact, lastOffsetAt, splitBatches } from "../../../protocol/records/batch.js";
 import { LogError, type PartitionLog } from "../../log/partition-log.js";
+import { decodeResumePoint } from "../../log/resume-point.js";
 import type { Replica } from "../replica.js";
 import { isElectable, newestLeaderEpoch, takesRecords } from "./replica-electability-checks.js";
 import type { PartitionReply } from "./fetch-messages.js";
@@ -46,7 +47,16 @@ export function processPartitionReply(
         "log reset: the leader's log start offset is beyond this replica's log end offset",
       );
       return replica.exclusively(() => log.resetTo(toOffset(step.start)));
+    case "restart-at-tier": {
+      const point = replica.tier === null || reply.records === null ? null : decodeResumePoint(reply.records);
+      if (point === null) return "delay";
+      world.logger.info({ ...where, to: point.offset }, "log restarts after the records that are in tiered storage");
+      return replica.exclusively(() => log.restartAt(point));
+    }
     case "truncate":
+      // A tiered log can diverge below its local start. Without its epochs, it is restarted by the leader.
+      if (log.start === log.end && log.start > 0 && log.epochAt(toOffset(log.start - 1)) === sent.lastEpoch)
+        return replica.exclusively(() => log.resetTo(log.start));
       world.events.notePartition(log, { kind: "log-truncated", from: log.end, to: step.to });
       world.logger.info(
         { ...where, to: step.to, epoch: reply.diverging?.epoch },

@@ -78,7 +78,7 @@ export async function appendCopied(
   const look = (): CopyOutcome | null => {
     const verdict = acknowledgement({ replica, epoch, end }, -1);
     if (verdict === "waits") return null;
-    return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyError(verdict);
+    return verdict === "NONE" ? { error: verdict, message: null, start: log.visibleStart, end } : copyError(verdict);
   };
   const expired = () => copyError("REQUEST_TIMED_OUT");
   return (

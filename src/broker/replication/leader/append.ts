@@ -296,7 +296,7 @@ export class Appender {
       recordErrors: [],
       baseOffset: result.base,
       appendTimeMs: replica.rules.logAppendTime ? result.appendTimeMs : -1,
-      logStart: replica.log.start,
+      logStart: replica.log.visibleStart,
       currentLeader: null,
     };
     return { outcome, wait: { replica, epoch: role.view.epoch, end: result.last + 1 } };

@@ -10,6 +10,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Replica } from "../replica.js";
 import { ANY_MOVE, type Purgatory } from "../purgatory.js";
+import type { Tier } from "../tier-interface.js";
 
 export interface DeleteOptions {
   /** Records below this offset are deleted. -1 deletes all committed records. */
@@ -27,6 +28,7 @@ export async function deleteRecords(
   options: DeleteOptions,
   waiting: Purgatory,
   coordination: Pick<Coordination, "image">,
+  tier?: Tier,
 ): Promise<DeleteOutcome> {
   if (!found.ok) return errorOutcome(found.error);
   const { replica } = found;
@@ -34,7 +36,12 @@ export async function deleteRecords(
   if (rules.log.cleanupCompact && !rules.log.cleanupDelete) return errorOutcome("POLICY_VIOLATION");
   const to = options.before === -1n ? BigInt(replica.highWatermark) : options.before;
   if (to < 0n || to > BigInt(replica.highWatermark)) return errorOutcome("OFFSET_OUT_OF_RANGE");
-  const from = log.start;
+  const from = log.visibleStart;
+  if (replica.tier !== null) {
+    const isCommitted = await tier?.commitStart(replica, Number(to), options.timeoutMs);
+    if (replica.role.name !== "leader" || replica.epoch !== epoch) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
+    if (isCommitted !== true) return errorOutcome("REQUEST_TIMED_OUT");
+  }
   if (to > BigInt(from)) {
     await log.raiseStart(toOffset(Number(to)));
     waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start offset advanced by DeleteRecords");
@@ -70,7 +77,7 @@ function errorOutcome(error: ErrorName): DeleteOutcome {
 /** The smallest synced log start of the replicas that are alive or could be elected. */
 function lowWatermark(replica: Replica, image: MetadataImage): number {
   if (replica.role.name !== "leader") return -1;
-  let low: number = replica.log.durableStart;
+  let low = Math.min(replica.log.durableStart, replica.log.visibleStart);
   const state = image.topicById(replica.topicId)?.partition(replica.partition);
   const isAlive = (id: NodeId) =>
     image.broker(id)?.fenced === false && !(state && conditionOf(state, id) === "offline");

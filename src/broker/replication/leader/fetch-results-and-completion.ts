@@ -9,7 +9,7 @@ import type { FetchedPartition, FetchOptions, Lookup } from "../request-types.js
 export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): boolean {
   if (atEnd === null || replica?.role !== atEnd.role || options.isolation !== atEnd.isolation) return false;
   const { highWatermark, logStart } = atEnd.found;
-  return options.rack == null && replica.highWatermark === highWatermark && replica.log.start === logStart;
+  return options.rack == null && replica.highWatermark === highWatermark && replica.log.visibleStart === logStart;
 }
 
 /**
@@ -101,7 +101,7 @@ export function fetched(
     highWatermark: ok ? lookup.highWatermark : -1,
     lastStable: ok ? lookup.lastStable : -1,
     // A follower needs the log start offset even with OFFSET_OUT_OF_RANGE.
-    logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.start,
+    logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.visibleStart,
     writtenEnd: ok && follower !== null ? (replica?.log.writtenEnd ?? -1) : -1,
     diverging: lookup.diverging,
     currentLeader: lookup.currentLeader,

@@ -194,7 +194,7 @@ export class IsrProposals {
     return {
       nowMs: this.world.clock.nowMs(),
       lagMaxMs: this.#lagMaxMs(),
-      leaderStart: replica.log.durableStart,
+      leaderStart: replica.tier === null ? replica.log.durableStart : replica.log.visibleStart,
       leaderEnd: replica.log.writtenEnd,
       isAlive: (id) => isAlive(image, id),
       eligible: (id) => {

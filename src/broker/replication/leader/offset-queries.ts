@@ -1,11 +1,14 @@
 /** Handles ListOffsets and OffsetForLeaderEpoch for one partition on its leader. */
+import { hasRecords } from "../../../controller/metadata/tier-table.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
-import type { Epoch } from "../../../platform/base/branded-id-types.js";
+import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError } from "../../log/types.js";
 import type { FoundLeader } from "../local-replicas.js";
+import type { Replica } from "../replica.js";
 import type { Isolation } from "../request-types.js";
+import type { Tier } from "../tier-interface.js";
 import { isCorruption, onCorruption } from "./corrupt-batch-read-handling.js";
 
 export interface ListOffsetOptions {
@@ -32,6 +35,7 @@ export async function listOffset(
   world: World,
   found: FoundLeader,
   options: ListOffsetOptions,
+  tier?: Tier,
 ): Promise<ListOffsetOutcome> {
   if (!found.ok) return errorOutcome(found.error);
   const { replica } = found;
@@ -58,16 +62,20 @@ export async function listOffset(
     return isBehind
       ? errorOutcome("OFFSET_NOT_AVAILABLE")
       : { error: "NONE", timestamp: -1n, offset: BigInt(end), epoch };
-  if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
+  if (timestamp < 0n && timestamp !== MAX_TIMESTAMP) {
+    const at = boundaryOf(replica, timestamp);
+    if (at === null) return nothing;
     return {
       error: "NONE",
       timestamp: -1n,
-      offset: BigInt(log.start),
-      epoch: log.start === log.end ? epoch : log.epochAt(log.start),
+      offset: BigInt(at),
+      epoch: at === log.end ? epoch : log.epochAt(offset(at)),
     };
-  if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return nothing;
-  const finding = timestamp === MAX_TIMESTAMP ? log.findMaxTimestamp(end) : log.findTimestamp(Number(timestamp), end);
-  const hit = await finding.catch((error: unknown) => {
+  }
+  const wanted = timestamp === MAX_TIMESTAMP ? "max" : Number(timestamp);
+  const findLocally = () => (wanted === "max" ? log.findMaxTimestamp(end) : log.findTimestamp(wanted, end));
+  const finding = replica.tier === null || tier === undefined ? findLocally() : tier.search(replica, wanted, end);
+  const hit = await finding.catch((error: unknown): ErrorName => {
     if (error instanceof LogError && error.code === "closed") return "NOT_LEADER_OR_FOLLOWER";
     if (isWorkerFailure(error)) return "REQUEST_TIMED_OUT";
     if (!isCorruption(error)) throw error;
@@ -76,6 +84,13 @@ export async function listOffset(
   if (typeof hit === "string") return errorOutcome(hit);
   if (hit === null) return isBehind ? errorOutcome("OFFSET_NOT_AVAILABLE") : nothing;
   return { error: "NONE", timestamp: BigInt(hit.timestampMs), offset: BigInt(hit.offset), epoch: hit.epoch };
+}
+
+function boundaryOf({ log, tier }: Replica, timestamp: bigint): number | null {
+  if (timestamp === EARLIEST) return log.visibleStart;
+  if (timestamp === EARLIEST_LOCAL) return Math.max(log.visibleStart, log.start);
+  if (tier === null || !hasRecords(tier.row)) return null;
+  return timestamp === LATEST_TIERED ? tier.row.end - 1 : tier.row.end;
 }
 
 function errorOutcome(error: ErrorName): ListOffsetOutcome {

@@ -298,6 +298,9 @@ function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }
  */
 function isSlotValid({ replica, role, view, from, follower, synced, logStart }: Slot): boolean {
   return (
-    replica.role === role && follower.end === synced && logStart >= replica.log.start && view.isr.includes(from.id)
+    replica.role === role &&
+    follower.end === synced &&
+    logStart >= replica.log.visibleStart &&
+    view.isr.includes(from.id)
   );
 }

@@ -4,9 +4,12 @@ import { offset as toOffset, type NodeId, type Offset } from "../../../platform/
 import { Coalesced } from "../../../platform/base/coalesce-calls.js";
 import { Later, type Eventually } from "../../../platform/base/synchronous-promise.js";
 import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
-import { isCorruption, onCorruption, readIntact, type Read } from "./corrupt-batch-read-handling.js";
+import type { ReadRecords } from "../../log/read/read-records.js";
+import type { Tier } from "../tier-interface.js";
+import { isCorruption, onCorruption, readIntact } from "./corrupt-batch-read-handling.js";
 import {
   isAwaited,
   isCatchingUp,
@@ -24,6 +27,7 @@ import type { Replica } from "../replica.js";
 import type { Throttle } from "../throttle.js";
 import { isFailure } from "../topic-client-traffic-counters.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
+import { planFromTier, restartFollower, restartOffset } from "./tiered-reads.js";
 
 /** The response's remaining byte budgets and the request state at the time a partition is looked up. */
 interface Limits {
@@ -32,6 +36,8 @@ interface Limits {
   readonly first: boolean;
   readonly confirmed: boolean;
 }
+
+type Read = ReadRecords | ErrorName;
 
 interface Wanted {
   readonly from: number;
@@ -64,6 +70,7 @@ export class Reader {
     readonly registeredEpoch: (broker: NodeId) => bigint | null,
     readonly directories: Pick<LogDirectories, "absorbs">,
     readonly racks: RackReads,
+    readonly tier?: Tier,
   ) {
     this.#confirmed = new Coalesced(confirm);
   }
@@ -117,6 +124,7 @@ export class Reader {
       if (item.currentEpoch !== view.epoch || this.#divergence(replica, item) !== null) continue;
       const at = Number(item.fetchOffset);
       if (at > replica.log.writtenEnd || at < replica.log.start) continue;
+      if (replica.tier !== null && restartOffset(replica, item, from.id) !== null) continue;
       const changed = onFollowerFetch(view, from, {
         offset: at,
         logStart: Number(item.logStart),
@@ -179,7 +187,10 @@ export class Reader {
       return failed("UNKNOWN_LEADER_EPOCH", null);
 
     const from = Number(item.fetchOffset);
-    if (from < log.start) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+    const restart =
+      replica.tier === null || options.replica === null ? null : restartOffset(replica, item, options.replica.id);
+    if (restart !== null) return this.#restart(replica, restart, limits.left);
+    if (from < log.visibleStart) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const diverging = this.#divergence(replica, item);
     // OFFSET_OUT_OF_RANGE makes a consumer reset its position. If this broker is a stale leader, its log may merely
     // lack records that the consumer has read, so the consumer must look up the leader unless leadership is confirmed.
@@ -252,12 +263,27 @@ export class Reader {
     });
   }
 
+  #restart(replica: Replica, at: number, maxBytes: number): Lookup {
+    try {
+      return restartFollower(replica, at, maxBytes);
+    } catch (error) {
+      return failed(this.#diskError(replica, error), null);
+    }
+  }
+
   #plan(
     replica: Replica,
     ends: Pick<Lookup, "highWatermark" | "lastStable">,
     options: FetchOptions,
-    { from, upTo, maxBytes, wholeFirstBatch, throttled }: Wanted,
+    wanted: Wanted,
   ): Lookup {
+    const { from, upTo, maxBytes, wholeFirstBatch, throttled } = wanted;
+    if (replica.tier !== null && from < replica.log.start) {
+      const plan = planFromTier(this.tier, replica, wanted, options);
+      return plan === "local"
+        ? this.#plan(replica, ends, options, { ...wanted, from: replica.log.start })
+        : served(replica, ends, plan);
+    }
     // Only the search for aborted transactions needs the exact end.
     const roughNext = options.isolation !== "read-committed";
     const skipsEmpty = options.replica === null; // some clients never get past a batch without records
@@ -307,6 +333,7 @@ export class Reader {
     const storedFromBytes = bytes === 0 ? Infinity : (options.memory?.storedFromBytes(bytes) ?? Infinity);
     const reads = initial.map(({ plan, replica }, i) => {
       if (plan === null || plan.bytes === 0 || replica === null) return null;
+      if (plan.loaded !== undefined) return plan.loaded;
       const from = toOffset(Number(items[i]?.fetchOffset));
       const onFault = (error: unknown) =>
         void (isCorruption(error) ? onCorruption(this.world, replica, error, from) : this.#diskError(replica, error));

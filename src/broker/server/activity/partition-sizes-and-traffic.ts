@@ -19,7 +19,7 @@ export async function describeLogs(walk: ActivityScan) {
     if (role.name === "leader" && found !== undefined) {
       found.ledSinceMs = Math.max(found.ledSinceMs, role.sinceMs + wallOffsetMs);
       found.partitions.push(log.partition);
-      found.starts.push(log.start);
+      found.starts.push(log.visibleStart);
       found.ends.push(role.view.highWatermark);
       found.bytes.push(log.bytes);
     }

@@ -9,13 +9,13 @@
  *   v11 the consumer's rack, and its preferred read replica (KIP-392): replication/rack-reads.ts
  *   v12 the point where the reader's log diverges from the leader's (KIP-595)
  *   v13 topics by id (KIP-516)
+ *   v14 OFFSET_MOVED_TO_TIERED_STORAGE, for followers (KIP-405)
  *   v15 a follower's broker epoch (KIP-903)
  *   v16 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
  *
  * Needs READ on each topic. Followers need the session token, which only brokers of this cluster have, in place of
  * Kafka's CLUSTER_ACTION, and at least v15.
- * Not supported: tiered storage offsets (v14, KIP-405), and the KRaft fields of v12, v17 and v18, because Kontiki's
- * metadata quorum uses a separate protocol.
+ * Not supported: the KRaft fields of v12, v17 and v18, because Kontiki's metadata quorum uses a separate protocol.
  */
 import { nodeId } from "../../../platform/base/branded-id-types.js";
 import { andThen, type Eventually } from "../../../platform/base/synchronous-promise.js";
@@ -72,6 +72,7 @@ export function handleFetch(
     replica,
     rack: replica === null ? rackOf(services, request, context) : null,
     memory: connection.memory,
+    acceptsEmpty: true,
     onCancel(cancel) {
       context.onPressure(cancel);
       forgets = [connection.onClose(cancel)];

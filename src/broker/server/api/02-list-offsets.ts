@@ -9,7 +9,7 @@
  *   v8  earliest local, v9 latest tiered, v11 earliest pending upload (KIP-405, KIP-1005, KIP-1023)
  *
  * Needs DESCRIBE on each topic.
- * Not supported: version 0, which Kafka 4 also removed (KIP-896), and tiered storage lookups, which return no offset.
+ * Not supported: version 0, which Kafka 4 also removed (KIP-896).
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../api-handler-wrapper.js";

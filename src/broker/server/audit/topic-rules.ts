@@ -57,7 +57,7 @@ export const createPartitions: Rule<"CreatePartitions"> = ({ topics, validateOnl
 export const deleteRecords: Rule<"DeleteRecords"> = ({ topics }, { image, services }) => {
   const starts = topics.map(({ name, partitions }) => {
     const topic = image.topic(name);
-    return topic && partitions.map((one) => services.replicas.replica(topic.id, one.partitionIndex)?.log.start);
+    return topic && partitions.map((one) => services.replicas.replica(topic.id, one.partitionIndex)?.log.visibleStart);
   });
   return (response) =>
     merged(topics, ({ name: topic }, { partitionIndex: partition, offset }, t, p) => {

@@ -24,6 +24,8 @@ const AT_ONCE: FetchOptions = {
   onCancel: () => undefined,
 };
 
+const AFTER_DOWNLOAD: FetchOptions = { ...AT_ONCE, maxWaitMs: 5_000, minBytes: 1 };
+
 export type SourceReplicas = Pick<ReplicaManager, "fetch" | "replica">;
 
 /** The position at which to resume: `offset` within `ranges[index]`. */
@@ -67,7 +69,8 @@ export async function fillBatch(
 
 async function readWindow(replicas: SourceReplicas, key: SharePartitionKey, from: number): Promise<Window | string> {
   const { topicId, partition } = key;
-  const start = replicas.replica(topicId, partition)?.log.start ?? 0;
+  const log = replicas.replica(topicId, partition)?.log;
+  const start = log?.visibleStart ?? 0;
   if (from < start) return { from, end: start, at: () => Promise.resolve<Source>("deleted") };
   const item = {
     ref: { topicId, partition },
@@ -78,7 +81,7 @@ async function readWindow(replicas: SourceReplicas, key: SharePartitionKey, from
     maxBytes: READ_BYTES,
     knownHighWatermark: null,
   };
-  const outcome = await replicas.fetch([item], AT_ONCE);
+  const outcome = await replicas.fetch([item], from < (log?.start ?? 0) ? AFTER_DOWNLOAD : AT_ONCE);
   const [found] = outcome.partitions;
   const bytes = Buffer.concat(found?.records?.parts ?? []);
   outcome.release();

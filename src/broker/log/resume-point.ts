@@ -1,0 +1,56 @@
+/** What a log needs to continue at an offset without having the records before it. */
+import { asBuffer, concatBytes } from "../../platform/base/bytes.js";
+import { crc32c } from "../../platform/base/crc32c.js";
+import { segmentName } from "./files/file-names.js";
+import { readSmallFile } from "./files/small-files.js";
+import type { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
+import { type EpochStart, LeaderEpochCache } from "./leader-epoch-cache.js";
+import type { LogState } from "./log-state.js";
+
+export interface ResumePoint {
+  readonly offset: number;
+  /** The leader epochs that begin below `offset`. */
+  readonly epochs: readonly EpochStart[];
+  /** The two files of the producer snapshot at `offset`. Empty if there is none. */
+  readonly snapshot: Uint8Array;
+  readonly producers: Uint8Array;
+}
+
+/** A checksum, the offset, and the sizes of the epochs and the snapshot. */
+const HEAD_BYTES = 20;
+
+export function withoutProducers(offset: number, epochs: readonly EpochStart[] = []): ResumePoint {
+  return { offset, epochs, snapshot: new Uint8Array(0), producers: new Uint8Array(0) };
+}
+
+/** @param offset the base offset of a segment */
+export function readResumePoint({ epochs, services }: LogState, files: DerivedFiles, offset: number): ResumePoint {
+  const read = (kind: "snapshot" | "producers") =>
+    readSmallFile(services.disk, files.path(segmentName(offset, kind))) ?? new Uint8Array(0);
+  const earlier = epochs.entries.filter(({ start }) => start < offset);
+  return { offset, epochs: earlier, snapshot: read("snapshot"), producers: read("producers") };
+}
+
+export function encodeResumePoint({ offset, epochs, snapshot, producers }: ResumePoint): Uint8Array {
+  const text = new LeaderEpochCache(epochs).encode();
+  const bytes = asBuffer(concatBytes([new Uint8Array(HEAD_BYTES), text, snapshot, producers]));
+  bytes.writeBigInt64BE(BigInt(offset), 4);
+  bytes.writeUInt32BE(text.length, 12);
+  bytes.writeUInt32BE(snapshot.length, 16);
+  bytes.writeUInt32BE(crc32c(bytes.subarray(4)));
+  return bytes;
+}
+
+/** Copies the bytes. @returns null if they are corrupt */
+export function decodeResumePoint(encoded: Uint8Array): ResumePoint | null {
+  const bytes = Buffer.from(encoded);
+  if (bytes.length < HEAD_BYTES || bytes.readUInt32BE() !== crc32c(bytes.subarray(4))) return null;
+  const snapshotAt = HEAD_BYTES + bytes.readUInt32BE(12);
+  const producersAt = snapshotAt + bytes.readUInt32BE(16);
+  return {
+    offset: Number(bytes.readBigInt64BE(4)),
+    epochs: LeaderEpochCache.decode(bytes.subarray(HEAD_BYTES, snapshotAt))?.entries ?? [],
+    snapshot: bytes.subarray(snapshotAt, producersAt),
+    producers: bytes.subarray(producersAt),
+  };
+}

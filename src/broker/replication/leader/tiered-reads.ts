@@ -1,0 +1,67 @@
+/** Serves fetches that begin below the local log of a tiered partition. */
+import { hasRecords } from "../../../controller/metadata/tier-table.js";
+import { type NodeId, offset } from "../../../platform/base/branded-id-types.js";
+import { bytesTotal } from "../../../platform/base/bytes.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { ReadRecords } from "../../log/read/read-records.js";
+import { emptyBatches } from "../../log/recover/salvage.js";
+import { encodeResumePoint } from "../../log/resume-point.js";
+import type { Replica } from "../replica.js";
+import type { FetchItem, FetchOptions, FetchPlan, Lookup } from "../request-types.js";
+import type { Tier, TierRange } from "../tier-interface.js";
+import { failed } from "./fetch-results-and-completion.js";
+
+export const MOVED = "OFFSET_MOVED_TO_TIERED_STORAGE";
+
+export function inMemory(parts: readonly Uint8Array[], begin: number, next: number): ReadRecords {
+  return { parts, begin: offset(begin), next: offset(next), aborted: [], stored: null, release: () => undefined };
+}
+
+/** An error is sent only when the fetch has waited, or a client would retry in a tight loop (KAFKA-19599). */
+function planOf(loaded: ReadRecords | ErrorName, from: number, isEmpty: boolean): FetchPlan {
+  const bytes = typeof loaded === "string" ? 1 : bytesTotal(loaded.parts);
+  const at = offset(from);
+  return { loaded, bytes, isEmpty, full: !isEmpty, ranges: [], begin: at, next: at, fromDisk: false, stamps: null };
+}
+
+/** @returns "local" if the next record is in the local log */
+export function planFromTier(
+  tier: Tier | undefined,
+  replica: Replica,
+  range: TierRange,
+  { acceptsEmpty }: FetchOptions,
+): FetchPlan | "local" | null {
+  const { from } = range;
+  const { log } = replica;
+  const read = tier?.read(replica, range) ?? "failed";
+  if (read === "failed") return planOf("KAFKA_STORAGE_ERROR", from, true);
+  if (read === "downloading") return acceptsEmpty === true ? null : planOf(MOVED, from, true);
+  if (read !== "gap") return planOf(read, from, false);
+  if (log.start < range.upTo) return "local";
+  const batches = emptyBatches({ base: from, next: range.upTo }, log.epochAt(offset(range.upTo - 1)));
+  return planOf(inMemory(batches, from, range.upTo), from, true);
+}
+
+/**
+ * The offset at which a follower restarts its log instead of fetching uploaded records, or null. A follower without a
+ * leader epoch is new, or crashed during such a restart.
+ */
+export function restartOffset({ log, tier, role }: Replica, item: FetchItem, follower: NodeId): number | null {
+  if (tier === null || !hasRecords(tier.row) || role.name !== "leader") return null;
+  const { start, end } = tier.row;
+  const from = Number(item.fetchOffset);
+  const isBehind = from < Math.max(start, log.start);
+  const isNew = item.lastFetchedEpoch < 0 && from <= end && !role.view.isr.includes(follower);
+  if (!isBehind && !isNew) return null;
+  const at = Math.max(
+    log.start,
+    log.segments.findLast(({ base }, i, all) => base <= end && all[i - 1]?.indexed !== false)?.base ?? 0,
+  );
+  return at > start && (isBehind || log.epochAt(offset(at - 1)) >= 0) ? at : null;
+}
+
+/** Sends the state at `at` in place of records, so that followers need no bucket. If it does not fit, they retry. */
+export function restartFollower(replica: Replica, at: number, maxBytes: number): Lookup {
+  const state = maxBytes > 0 ? encodeResumePoint(replica.log.resumePoint(at)) : null;
+  return { ...failed(MOVED, null, { replica }), plan: state && planOf(inMemory([state], at, at), at, false) };
+}

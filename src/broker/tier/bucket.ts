@@ -1,0 +1,136 @@
+/** The broker's access to the object store: counts requests and errors, and caches manifests, pages and indexes. */
+import { Lease } from "../../platform/world/memory-backpressure-pool.js";
+import { type ListedObject, type ObjectStore, ObjectStoreError } from "../../platform/world/object-store.js";
+import type { World } from "../../platform/world/side-effects-interface.js";
+import { decodeDocument } from "./object-formats.js";
+
+/** How the memory share is divided. */
+export const MEMORY = { blocks: 1 / 2, uploads: 3 / 8, documents: 1 / 8 } as const;
+/** A decoded document takes about this multiple of its encoded size. */
+const HEAP_FACTOR = 2;
+const WARNING_INTERVAL_MS = 30_000;
+
+export type Operation = "put" | "get" | "list" | "remove";
+
+export interface BucketError {
+  readonly code: ObjectStoreError["code"];
+  readonly message: string;
+  readonly wallMs: number;
+}
+
+class OperationCounts {
+  requests = 0;
+  errors = 0;
+  bytes = 0;
+  /** The error of the latest request, or null if it succeeded. */
+  failure: BucketError | null = null;
+}
+
+/** For `catch`: turns a failure of the bucket into a value, and rethrows anything else. */
+export function storeError(error: unknown): ObjectStoreError {
+  if (error instanceof ObjectStoreError) return error;
+  throw error;
+}
+
+export class Bucket {
+  readonly counts: Readonly<Record<Operation, OperationCounts>> = {
+    put: new OperationCounts(),
+    get: new OperationCounts(),
+    list: new OperationCounts(),
+    remove: new OperationCounts(),
+  };
+  /** Least recently used first. */
+  readonly #documents = new Map<string, { readonly value: unknown; readonly bytes: number }>();
+  readonly #loading = new Map<string, Promise<unknown>>();
+  readonly #memory: Lease;
+  #warnedMs = -Infinity;
+
+  /** @param store null if this broker has no `remote.log.storage.url` */
+  constructor(
+    readonly world: World,
+    readonly store: ObjectStore | null,
+  ) {
+    this.#memory = new Lease(this.share);
+  }
+
+  get share() {
+    return this.world.memoryBudget.shares["tiered-storage"];
+  }
+
+  /** Takes over the memory of `bytes`. */
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const { length } = bytes;
+    await this.#call("put", (store) => store.put(key, bytes));
+    this.counts.put.bytes += length;
+  }
+
+  /** @param decode throws if the bytes are corrupt, which counts as a failed request */
+  get<T>(key: string, decode: (bytes: Uint8Array) => T, range?: Parameters<ObjectStore["get"]>[1]): Promise<T> {
+    return this.#call("get", async (store) => {
+      const bytes = await store.get(key, range);
+      this.counts.get.bytes += bytes.length;
+      return decode(bytes);
+    });
+  }
+
+  async *list(prefix: string, after?: string): AsyncGenerator<ListedObject> {
+    for (let last = after; ;) {
+      const { objects, isTruncated } = await this.#call("list", (store) => store.list(prefix, last));
+      yield* objects;
+      if (!isTruncated) return;
+      last = objects.at(-1)?.key;
+    }
+  }
+
+  remove(key: string): Promise<void> {
+    return this.#call("remove", (store) => store.remove(key));
+  }
+
+  /** Objects are immutable, so a cached document is never stale. */
+  document(key: string): Promise<unknown> {
+    const cached = this.#documents.get(key);
+    if (cached !== undefined) return Promise.resolve(this.remember(key, cached.value, cached.bytes));
+    const decode = (bytes: Uint8Array) => this.remember(key, decodeDocument(key, bytes), bytes.length);
+    const loading = this.#loading.get(key) ?? this.get(key, decode).finally(() => this.#loading.delete(key));
+    this.#loading.set(key, loading);
+    return loading;
+  }
+
+  remember<T>(key: string, value: T, bytes: number): T {
+    let usedBytes = this.#memory.bytes + (this.#documents.delete(key) ? 0 : HEAP_FACTOR * bytes);
+    this.#documents.set(key, { value, bytes });
+    for (const [oldest, entry] of this.#documents) {
+      if (usedBytes <= this.share.limitBytes * MEMORY.documents) break;
+      this.#documents.delete(oldest);
+      usedBytes -= HEAP_FACTOR * entry.bytes;
+    }
+    this.#memory.resize(usedBytes);
+    return value;
+  }
+
+  close(): void {
+    this.#warnedMs = Infinity;
+    this.store?.close();
+  }
+
+  async #call<T>(operation: Operation, request: (store: ObjectStore) => Promise<T>): Promise<T> {
+    const counts = this.counts[operation];
+    counts.requests++;
+    try {
+      if (this.store === null) throw new ObjectStoreError("denied", "remote.log.storage.url is not set on this broker");
+      const result = await request(this.store);
+      counts.failure = null;
+      return result;
+    } catch (error) {
+      const { code, message } = storeError(error);
+      const { clock, logger } = this.world;
+      counts.errors++;
+      counts.failure = { code, message, wallMs: clock.wallMs() };
+      if (clock.nowMs() - this.#warnedMs >= WARNING_INTERVAL_MS) {
+        this.#warnedMs = clock.nowMs();
+        logger.warn({ operation, code, detail: message }, "tiered storage request failed");
+      }
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/** Reads and writes the objects of one partition. Every call may throw ObjectStoreError. */
+import { hasRecords, type TierRow } from "../../controller/metadata/tier-table.js";
+import { crc32c } from "../../platform/base/crc32c.js";
+import { type AbortedTransaction, decodeAborted } from "../log/producers/aborted-transaction-index-format.js";
+import { decodeResumePoint, type ResumePoint } from "../log/resume-point.js";
+import type { Bucket } from "./bucket.js";
+import {
+  type BlockEntry,
+  corruptObject,
+  type Documents,
+  encodeDocument,
+  generationPrefix,
+  type Manifest,
+  type ObjectName,
+  parseKey,
+  type SegmentEntry,
+  type SegmentList,
+  type Span,
+} from "./object-formats.js";
+
+export interface BlockPlace {
+  /** The segment's id. */
+  readonly id: string;
+  readonly entry: BlockEntry;
+}
+
+export interface BlockContent {
+  readonly batches: Uint8Array;
+  readonly aborted: readonly AbortedTransaction[];
+}
+
+export class RemoteLog {
+  /** The common start of the partition's keys. */
+  readonly path: string;
+
+  constructor(
+    readonly bucket: Bucket,
+    readonly prefix: string,
+    partition: number,
+  ) {
+    this.path = `${prefix}/${partition}/`;
+  }
+
+  key(id: string, kind: ObjectName["kind"]): string {
+    return `${this.path}${id}.${kind}`;
+  }
+
+  read<Kind extends keyof Documents>(id: string, kind: Kind): Promise<Documents[Kind]> {
+    // The checksum covers the key, and thus the kind.
+    return this.bucket.document(this.key(id, kind)) as Promise<Documents[Kind]>;
+  }
+
+  encode<Kind extends keyof Documents>(id: string, kind: Kind, value: Documents[Kind]): readonly [string, Uint8Array] {
+    const key = this.key(id, kind);
+    return [key, encodeDocument(key, value)];
+  }
+
+  /** Null if the row has no records, so that deleting all records also recovers from a lost manifest. */
+  async manifest(row: TierRow): Promise<Manifest | null> {
+    return row.manifest === null || !hasRecords(row) ? null : await this.read(row.manifest, "manifest");
+  }
+
+  /** Iterates in offset order. @param isWanted must accept a page if it accepts any of its segments */
+  async *segments(list: SegmentList | null, isWanted: (span: Span) => boolean): AsyncGenerator<SegmentEntry> {
+    for (const page of list?.pages ?? [])
+      if (isWanted(page)) for (const segment of await this.read(page.id, "page")) if (isWanted(segment)) yield segment;
+    for (const segment of list?.segments ?? []) if (isWanted(segment)) yield segment;
+  }
+
+  async *blocks(row: TierRow, isWanted: (span: Span) => boolean): AsyncGenerator<BlockPlace, undefined> {
+    for await (const { id } of this.segments(await this.manifest(row), isWanted))
+      for (const entry of await this.read(id, "index")) if (isWanted(entry)) yield { id, entry };
+  }
+
+  download({ id, entry }: BlockPlace): Promise<BlockContent> {
+    const key = this.key(id, `${entry.object}.log`);
+    const size = entry.bytes + entry.abortedBytes;
+    const decode = (bytes: Uint8Array) => {
+      if (bytes.length !== size || crc32c(bytes) !== entry.crc) throw corruptObject(key);
+      return { batches: bytes.subarray(0, entry.bytes), aborted: decodeAborted(bytes.subarray(entry.bytes)) };
+    };
+    return this.bucket.get(key, decode, { start: entry.position, end: entry.position + size });
+  }
+
+  /** The state at `row.end`, or null if the row has no records. */
+  async resumePoint(row: TierRow): Promise<ResumePoint | null> {
+    const state = (await this.manifest(row))?.state ?? null;
+    return state === null ? null : decodeResumePoint(await this.read(state, "state"));
+  }
+
+  /** Lists the objects of this and all later generations. */
+  async *objects(generation: number): AsyncGenerator<ObjectName & { readonly key: string; readonly bytes: number }> {
+    for await (const object of this.bucket.list(this.path, this.path + generationPrefix(generation))) {
+      const name = parseKey(object.key);
+      if (name !== null) yield { ...object, ...name };
+    }
+  }
+
+  /** The manifest that reaches furthest among those after the row's generation. It may not have been committed. */
+  async laterManifest(row: TierRow): Promise<Manifest | null> {
+    let best: Manifest | null = null;
+    for await (const { id, kind } of this.objects(row.generation + 1)) {
+      const manifest = kind === "manifest" ? await this.read(id, kind) : null;
+      if (manifest !== null && manifest.row.end >= (best?.row ?? row).end) best = manifest;
+    }
+    return best;
+  }
+}
