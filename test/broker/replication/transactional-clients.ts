@@ -122,7 +122,7 @@ export async function readCommitted(
 }
 
 /** Kafka's clients: from the first offset of an aborted transaction on they drop what its producer wrote, until its marker. */
-function applied(bytes: Buffer, aborted: NonNullable<FetchedPartition["aborted"]>, from: number): string[] {
+export function applied(bytes: Buffer, aborted: NonNullable<FetchedPartition["aborted"]>, from: number): string[] {
   const waiting = [...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
   const dropped = new Set<bigint>();
   const values: string[] = [];

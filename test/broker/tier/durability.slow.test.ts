@@ -1,0 +1,153 @@
+/** Tiered topics under faults of the bucket, the disks and the leaders. */
+import { expect, test, vi } from "vitest";
+import { PartitionLog } from "../../../src/broker/log/partition-log.js";
+import type { Incarnation } from "../../../src/testing/simulator/cluster/node.js";
+import { DELAY_MS, range, TieredStage } from "./tiered-stage.js";
+
+test.each([".log", ".index"])(
+  "a corrupt %s object is not served, and deleting its records ends the error",
+  async (kind) => {
+    const stage = await TieredStage.make();
+    await stage.write(5);
+    await stage.offloaded();
+    const bytes = stage.bucket.objects.get(stage.keys(kind)[0] ?? "") as Uint8Array;
+    bytes[7] = (bytes[7] ?? 0) ^ 1; // in a batch, the base offset, which its own checksum does not cover
+    await stage.write(8);
+    await stage.offloaded();
+    await expect(stage.read()).rejects.toThrow("KAFKA_STORAGE_ERROR at offset 0");
+    await stage.deleteRecords(4);
+    expect(await stage.read(4)).toEqual(range(4, 13));
+  },
+);
+
+test("an upload that the bucket acknowledges and drops is not committed", async () => {
+  const stage = await TieredStage.make();
+  stage.bucket.onChange = ({ key }) => void (key.endsWith(".log") && stage.bucket.objects.delete(key));
+  await stage.write(9);
+  await stage.until("it is reported", () =>
+    stage.services().tier.status(stage.replica())?.problem?.includes("does not list"),
+  );
+  expect([stage.row.end, stage.replica().log.start]).toEqual([0, 0]);
+});
+
+test("a replica that cannot read the manifest keeps its segments", async () => {
+  const stage = await TieredStage.make();
+  const heal = stage.bucket.inject({ machine: "n2", outage: "deny" });
+  await stage.write(9);
+  await stage.offloaded(3);
+  await stage.sim.sleep(2_000);
+  expect(stage.replica(2).log.start).toBe(0);
+  heal();
+  await stage.offloaded(2);
+});
+
+test("a disk takes three times its size with default local retention, and loses nothing", async () => {
+  const topic = { "internal.segment.bytes": String(2 ** 30), "local.retention.bytes": "-2" };
+  const stage = await TieredStage.make(topic, [1], { "log.dirs": "/a", "kontiki.log.journal.bytes": "0" });
+  stage.cluster.node(1).machine.disk.volume("/a").capacityBytes = 8 * 2 ** 20;
+  await stage.replica().log.space.measure();
+  for (let i = 0; i < 384; i++) await Promise.all([stage.write(1, { bytes: 65_536 }), stage.sim.sleep(50)]);
+  expect(await stage.read()).toEqual(range(0, 384));
+});
+
+test("retention and DeleteRecords work during an outage", async () => {
+  const stage = await TieredStage.make({ "retention.bytes": "20000" });
+  await stage.write(9);
+  await stage.offloaded();
+  const heal = stage.bucket.inject({ outage: "fail" });
+  await stage.write(32);
+  await stage.until("retention applies", () => stage.replica(2).log.start === 20);
+  await stage.deleteRecords(22);
+  heal();
+  await stage.offloaded();
+  expect(await stage.read(22)).toEqual(range(22, 41));
+});
+
+test("an unclean leader continues after the bucket's records, and ends the transaction whose marker is lost", async () => {
+  const stage = await TieredStage.make({ "unclean.leader.election.enable": "true" }, [1, 2]);
+  await stage.write(2);
+  stage.down(2);
+  await stage.inSync(1);
+  await stage.write(5);
+  await stage.write(1, { transactional: true, producer: { id: 1n, epoch: 0, sequence: 0 } });
+  await stage.write(1);
+  await stage.endTransaction(1n, false);
+  await stage.offloaded();
+  stage.down(1);
+  stage.cluster.node(2).start();
+  await stage.leads(2);
+  await stage.write(1);
+  expect(await stage.read()).toEqual([...range(0, 7), 9]);
+  stage.cluster.node(1).start();
+  await stage.inSync(2);
+  await stage.moveTo(1);
+  expect(await stage.read()).toEqual([...range(0, 7), 9]);
+  expect(stage.replica().log.hasProducer(1n)).toBe(true);
+});
+
+test("a follower that loses power at any step of its restart ends up with the producer state", async () => {
+  const stage = await TieredStage.make({}, [1, 2]);
+  const node = stage.cluster.node(2);
+  for (let calls = 1, wasBusy = true; wasBusy; calls += 5) {
+    node.stop();
+    await stage.until("it has stopped", () => !node.isUp);
+    await stage.write(1, { producer: { id: BigInt(calls), epoch: 0, sequence: 0 } });
+    await stage.write(8);
+    await stage.offloaded();
+    const restartAt = vi.spyOn(PartitionLog.prototype, "restartAt").mockImplementation(function (
+      this: PartitionLog,
+      point,
+    ) {
+      restartAt.mockRestore();
+      node.machine.crashAfter(calls, (node.current as Incarnation).worlds.broker, "power");
+      return this.restartAt(point).then(() => void (wasBusy = false));
+    });
+    node.start();
+    await stage.until("it has lost power", () => !node.machine.powered);
+    node.machine.powerOn();
+    node.start();
+    await stage.inSync(2);
+    expect(stage.replica(2).log.hasProducer(BigInt(calls)), `after ${calls} calls`).toBe(true);
+  }
+});
+
+test("a foreign claim suspends deletion, but not uploads", async () => {
+  const stage = await TieredStage.make();
+  const claim = await stage.until("there is a claim", () =>
+    stage.bucket.keys().find((key) => key.includes("/claims/")),
+  );
+  stage.bucket.objects.set(claim.replace(/\w+$/, "0".repeat(16)), new Uint8Array(1));
+  await stage.write(9);
+  await stage.offloaded();
+  await stage.deleteRecords(8);
+  await stage.sim.sleep(4 * DELAY_MS);
+  expect(stage.keys(".log")).toHaveLength(2);
+  expect(await stage.services(1).tier.cleaner.removeForeignClaims()).toHaveLength(1);
+  await stage.until("deletion resumes", () => stage.keys(".log").length === 0);
+});
+
+test("disabling moves the start to the local log, and enabling again uses new objects", async () => {
+  const stage = await TieredStage.make();
+  await stage.write(9);
+  await stage.offloaded();
+  await stage.alter({ "remote.storage.enable": "false", "remote.log.delete.on.disable": "true" });
+  expect(await stage.offsetOf(-2)).toBe(8);
+  await stage.alter({ "remote.storage.enable": "true" });
+  await stage.write(4);
+  await stage.offloaded();
+  await stage.until("the old objects are removed", () => stage.keys(".log").length === 1);
+  expect(await stage.read(8)).toEqual(range(8, 13));
+});
+
+test.each<Record<string, string>>([
+  { "remote.log.copy.disable": "true" },
+  { "remote.copy.lag.ms": "-1", "remote.copy.lag.bytes": "100000" },
+  { "remote.copy.lag.ms": "3600000" },
+])("%j holds back uploads", async (settings) => {
+  const stage = await TieredStage.make({ ...settings, "local.retention.bytes": "-2" });
+  await stage.write(9);
+  await stage.sim.sleep(3_000);
+  expect(stage.row.end).toBe(0);
+  await stage.alter({ "remote.log.copy.disable": "false", "remote.copy.lag.bytes": "2000" });
+  await stage.until("a segment is uploaded", () => stage.row.end >= 4);
+});
