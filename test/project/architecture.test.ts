@@ -34,6 +34,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
   commander: ["src/cli/shared-command-helpers.ts"],
   ajv: ["src/protocol/schemas/json/meta-schema.ts"],
   msgpackr: [
+    "src/broker/tier/object-formats.ts",
     "src/controller/metadata/records.ts",
     "src/controller/metadata/snapshot.ts",
     "src/controller/coordination/calls/envelope.ts",

@@ -14,8 +14,9 @@ import { DiskFault } from "../../platform/world/disk.js";
 import type { CompactedMark } from "./compact/compacted-offset-checkpoint.js";
 import type { PooledFile } from "./files/file-pool.js";
 import type { CorruptRange } from "./recover/corrupt-range.js";
+import type { RecoveredLog } from "./recover/recovered-log.js";
 import type { LeaderEpochCache } from "./leader-epoch-cache.js";
-import { LogError, type LogSettings, type RecoveryReport, type TieredRange } from "./types.js";
+import { LogError, type LogSettings, type TieredRange } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
 import { readMarker, type Marker } from "./producers/aborted-transaction-index-format.js";
 import type { Producers } from "./producers/producer-state.js";
@@ -25,25 +26,6 @@ import type { Segment } from "./segment.js";
 import { RecentWrites } from "./read/page-cache-residency-estimate.js";
 import { StaleSearch, type Search } from "./read/sync-or-async-search.js";
 import { ReadPositionCache } from "./read/read-position-cache.js";
-
-/** The state that recovery found in a partition directory. */
-export interface RecoveredLog {
-  readonly segments: Segment[];
-  readonly start: number;
-  readonly end: number;
-  /** Recovery verified every batch from this offset on. */
-  readonly checkedFrom: number;
-  readonly corruptRanges: readonly CorruptRange[];
-  /** Compaction may have removed values below this offset. */
-  readonly compactedTo: number;
-  readonly epochs: LeaderEpochCache;
-  readonly epochsChanged: boolean;
-  readonly producers: Producers;
-  /** Offsets of the producer snapshots. */
-  readonly snapshots: number[];
-  readonly lostMarker: boolean;
-  readonly report: RecoveryReport;
-}
 
 export type RunSearch = <T>(search: Search<T>) => Promise<T>;
 

@@ -81,14 +81,14 @@ export class Upload {
     const { clusterId, nextProducerId } = this.parts.coordination.image;
     const writtenMs = remote.bucket.world.clock.wallMs();
     const manifest = { ...list, row, state: state ?? null, topic, clusterId, nextProducerId, writtenMs };
-    // Written last, so that every manifest in the bucket is complete, and read back, so that it is known to be readable.
+    // Written last, so that every manifest in the bucket is complete, and verified by reading it back.
     await remote.bucket.put(...remote.encode(id, "manifest", manifest));
     return await remote.read(id, "manifest");
   }
 
   /**
-   * The local log starts above the row's end. Either a quorum recovery has rolled the row back, and a later manifest has
-   * the records, or they expired on this replica before tiering was enabled.
+   * The local log starts above the row's end. Either a quorum recovery has rolled the row back, and a later manifest
+   * has the records, or they expired on this replica before tiering was enabled.
    */
   async #fillGap(): Promise<Manifest | null> {
     const { remote, replica } = this.source;
@@ -97,9 +97,11 @@ export class Upload {
     const gap = { topic, partition, from: pendingFrom(this.#row), to: this.#from };
     const later = await remote.laterManifest(this.#row);
     if (later === null || !hasRecords(later.row) || later.row.end <= gap.from) {
-      if (hasRecords(this.#row))
-        logger.warn(gap, "offsets were deleted locally before their upload: readers skip them");
-      return null;
+      if (!hasRecords(this.#row)) return null;
+      // Another replica may still have the records, so they are never skipped.
+      throw new UploadStopped(
+        `offsets ${gap.from} to ${gap.to - 1} are neither in the bucket nor on the leader: move the leadership to another replica, or delete the records below offset ${gap.to}`,
+      );
     }
     if (later.row.end > log.end || divergesFrom(log, later.row))
       throw new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');

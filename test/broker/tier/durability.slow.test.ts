@@ -151,3 +151,19 @@ test.each<Record<string, string>>([
   await stage.alter({ "remote.log.copy.disable": "false", "remote.copy.lag.bytes": "2000" });
   await stage.until("a segment is uploaded", () => stage.row.end >= 4);
 });
+
+test("a leader that lacks offsets after the bucket's end does not skip them", async () => {
+  const stage = await TieredStage.make();
+  await stage.write(5);
+  await stage.offloaded();
+  const heal = stage.bucket.inject({ outage: "fail" });
+  await stage.write(8);
+  await stage.replica().log.dropLocal(8);
+  heal();
+  const problem = () => stage.services().tier.status(stage.replica())?.problem;
+  await stage.until("it is reported", () => problem()?.includes("offsets 4 to 7"));
+  await expect(stage.read()).rejects.toThrow("KAFKA_STORAGE_ERROR at offset 4");
+  await stage.moveTo(2);
+  await stage.offloaded();
+  expect(await stage.read()).toEqual(range(0, 13));
+});

@@ -33,7 +33,7 @@ import {
   type ScanPlan,
   type RecoveryOptions,
 } from "./plan-recovery.js";
-import type { RecoveredLog } from "../log-state.js";
+import type { RecoveredLog } from "./recovered-log.js";
 import { OFFSETS, PagedIndex, TIMES } from "../read/paged-index.js";
 
 export async function recoverLog(services: DirectoryServices, options: RecoveryOptions): Promise<RecoveredLog> {

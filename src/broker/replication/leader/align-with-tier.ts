@@ -18,7 +18,7 @@ export function mustRestartAtTier({ log, tier }: Replica, isUnclean: boolean): b
   return tier !== null && (log.end < pendingFrom(tier.row) || (isUnclean && divergesFrom(log, tier.row)));
 }
 
-/** Only finished transactions are uploaded. One that is open below the tier's end has lost its marker, and would hang. */
+/** Only finished transactions are uploaded. One that is open below the tier's end has lost its marker. */
 export function abortLostTransactions({ clock, logger }: World, replica: Replica): void {
   const { log, tier, topic, partition } = replica;
   if (tier === null || !hasRecords(tier.row)) return;

@@ -1,0 +1,24 @@
+/** The state that recovery found in a partition directory. */
+import type { LeaderEpochCache } from "../leader-epoch-cache.js";
+import type { Producers } from "../producers/producer-state.js";
+import type { Segment } from "../segment.js";
+import type { RecoveryReport } from "../types.js";
+import type { CorruptRange } from "./corrupt-range.js";
+
+export interface RecoveredLog {
+  readonly segments: Segment[];
+  readonly start: number;
+  readonly end: number;
+  /** Recovery verified every batch from this offset on. */
+  readonly checkedFrom: number;
+  readonly corruptRanges: readonly CorruptRange[];
+  /** Compaction may have removed values below this offset. */
+  readonly compactedTo: number;
+  readonly epochs: LeaderEpochCache;
+  readonly epochsChanged: boolean;
+  readonly producers: Producers;
+  /** Offsets of the producer snapshots. */
+  readonly snapshots: number[];
+  readonly lostMarker: boolean;
+  readonly report: RecoveryReport;
+}
