@@ -7,8 +7,8 @@ import * as http from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { vi } from "vitest";
 import { sha256, sign } from "../../../../src/platform/host/object-store/s3/sign.js";
+import { within } from "../../chaos/commands.js";
 
 export const IS_MINIO = process.env["S3_SERVER"] === "minio";
 /** The slow checks too. */
@@ -16,6 +16,23 @@ export const IS_ALL = process.env["S3_ALL"] === "yes";
 export const BUCKET = "backups";
 export const REGION = "eu-north-1";
 const KEYS = { accessKeyId: "kontiki", secretAccessKey: "a/secret+key", sessionToken: null };
+
+export const environmentFor = (host: string) => ({
+  AWS_ENDPOINT_URL: `http://${host}`,
+  AWS_REGION: REGION,
+  AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
+});
+
+/** For nodes, which inherit the environment: also overrides any AWS account of this machine. */
+export const nodeEnvironmentFor = (host: string) => ({
+  ...Object.fromEntries(
+    Object.keys(process.env).flatMap((name) => (name.startsWith("AWS_") ? [[name, ""] as const] : [])),
+  ),
+  AWS_CONFIG_FILE: "/nonexistent",
+  AWS_SHARED_CREDENTIALS_FILE: "/nonexistent",
+  ...environmentFor(host),
+});
 
 async function listening(server = http.createServer()) {
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -90,43 +107,51 @@ function seaweedfs(folder: string, ports: number[]) {
   };
 }
 
-export async function startServer() {
-  const folder = fs.mkdtempSync(join(tmpdir(), "kontiki-s3-"));
+export async function startServer(program = process.env["S3_PROGRAM"] ?? "", parent = tmpdir()) {
+  const folder = fs.mkdtempSync(join(parent, "kontiki-s3-"));
   const { server, issuer, token } = await startIssuer();
   const ports = await freePorts(8);
   const [port = 0] = ports;
-  const { words, env } = IS_MINIO ? minio(folder, ports, issuer) : seaweedfs(folder, ports);
-  const child = spawn(process.env["S3_PROGRAM"] ?? "", words, { cwd: folder, env: { HOME: folder, ...env } });
+  const { words, env } = program.endsWith("minio") ? minio(folder, ports, issuer) : seaweedfs(folder, ports);
   let said = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (said += chunk));
-  const ended = once(child, "close");
-  const stop = async () => {
-    child.kill("SIGKILL");
-    await ended;
+  const launch = () => {
+    const child = spawn(program, words, { cwd: folder, env: { HOME: folder, ...env } });
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (said += chunk));
+    return { child, ended: once(child, "close") };
+  };
+  let running = launch();
+  const signal = (name: NodeJS.Signals) => void running.child.kill(name);
+  const kill = async () => {
+    signal("SIGKILL");
+    await running.ended;
+  };
+  const stop = async ({ keep = false } = {}) => {
+    await kill();
     server.close().closeAllConnections();
-    fs.rmSync(folder, { recursive: true });
+    if (!keep) fs.rmSync(folder, { recursive: true });
   };
   const host = `127.0.0.1:${port}`;
-  const createBucket = async () => {
-    const request = { method: "PUT", path: `/${BUCKET}`, query: "", headers: { host }, bodySha256: sha256("") };
-    const response = await fetch(`http://${host}/${BUCKET}`, {
-      method: "PUT",
-      headers: sign(request, KEYS, REGION, Date.now()),
-    });
-    if (!response.ok) throw new Error(await response.text());
+  const untilAccepted = async (method: string) => {
+    const request = { method, path: `/${BUCKET}`, query: "", headers: { host }, bodySha256: sha256("") };
+    const attempt = () =>
+      fetch(`http://${host}/${BUCKET}`, { method, headers: sign(request, KEYS, REGION, Date.now()) }).then(
+        ({ ok }) => ok || null,
+        () => null,
+      );
+    if ((await within(90_000, attempt, 100)) === null)
+      throw new Error(`the server has not started: ${said.slice(-2_000)}`);
+  };
+  /** After `kill`, with the same data and ports. */
+  const restart = () => {
+    running = launch();
+    return untilAccepted("HEAD");
   };
   try {
-    await vi.waitFor(createBucket, { timeout: 90_000, interval: 100 });
-  } catch (cause) {
+    await untilAccepted("PUT");
+  } catch (error) {
     await stop();
-    throw new Error(`the server has not started: ${said.slice(-2_000)}`, { cause });
+    throw error;
   }
-  const environment = {
-    AWS_ENDPOINT_URL: `http://${host}`,
-    AWS_REGION: REGION,
-    AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
-  };
-  const readersRole = () => vi.waitUntil(() => /arn:minio:iam:\S+/.exec(said)?.[0], { timeout: 30_000 });
-  return { folder, port, environment, token, readersRole, stop };
+  const readersRole = async () => (await within(30_000, () => /arn:minio:iam:\S+/.exec(said)?.[0] ?? null)) ?? "";
+  return { folder, port, environment: environmentFor(host), token, readersRole, signal, kill, restart, stop };
 }

@@ -13,7 +13,7 @@ const lines = {
 
 export default defineConfig({
   test: {
-    include: ["test/harness/foreign/s3/*.checks.{ts,mjs}"],
+    include: [`test/harness/foreign/${process.env.S3_CHECKS ?? "s3"}/*.checks.{ts,mjs}`],
     setupFiles: ["test/keep-logs.mts"],
     testTimeout: 120_000,
     hookTimeout: 120_000,
