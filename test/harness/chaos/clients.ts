@@ -109,6 +109,16 @@ const TERMS: Allowances = {
   offsetsExpireMs: () => Infinity,
 };
 
+const TIERED = {
+  "remote.storage.enable": "true",
+  "segment.bytes": String(1 << 20),
+  "segment.ms": "5000",
+  "local.retention.ms": "1000",
+  "retention.ms": "-1",
+  "file.delete.delay.ms": "1000",
+};
+const REPLAY_MS = 20_000;
+
 const COME_BACK_MS = 1_500;
 /** Readers keep up with all that is written. */
 const KEEP_UP = { maxBytes: 1_000_000, pauseMs: 50 };
@@ -141,8 +151,9 @@ export class Clients {
     return this.#context.counts;
   }
 
-  start(): void {
-    this.#add("setup", NEWEST, (body) => new Setup(body, TOPICS));
+  start(isTiered = false): void {
+    const topics = isTiered ? TOPICS.map((topic) => ({ ...topic, configs: TIERED })) : TOPICS;
+    this.#add("setup", NEWEST, (body) => new Setup(body, topics));
     for (const plan of CLIENTS) {
       const versions = drawVersions(this.seeded.fork(plan.name).fork("versions"));
       if (plan.kind === "producer") this.#add(plan.name, versions, (body) => new Producer(body, plan));
@@ -153,7 +164,17 @@ export class Clients {
           this.#add(`${plan.name}-${i}`, versions, (body) => new GroupMember(body, plan));
       else if (plan.kind === "reassigner") this.#add(plan.name, versions, (body) => new Reassigner(body, plan));
       else if (plan.kind === "onlooker") this.#add(plan.name, versions, (body) => new OffsetMonitor(body, plan));
+      if (isTiered && plan.kind === "reader")
+        this.#add(`${plan.name}-replay`, versions, (body) => this.#replay(body, plan));
     }
+  }
+
+  /** A reader that keeps starting over, because the others follow the log end and rarely need the bucket. */
+  #replay(body: ClientProcess, plan: ClientPlan<"reader">): Reader {
+    body.world.clock.after(body.draws.around(REPLAY_MS), () => {
+      if (!this.#context.stopping) body.crash();
+    });
+    return new Reader(body, plan, { maxBytes: 200_000, pauseMs: 300 });
   }
 
   /** Nothing new is begun. */

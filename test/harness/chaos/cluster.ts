@@ -2,6 +2,7 @@
 import { type ClientSecurity, KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { Bucket } from "./bucket.js";
 import { within } from "./commands.js";
 import { Disk, type FileSystem } from "./disk.js";
 import { FAKETIME, type Need } from "./machine.js";
@@ -43,6 +44,7 @@ export interface ClusterOptions {
   readonly world: World;
   /** The credentials of the health check, if the nodes require any. */
   readonly security?: ClientSecurity;
+  readonly bucket?: Bucket | undefined;
   readonly diskBytes?: number;
   /** By node: a command that executes the node's command. */
   readonly wrappers?: readonly (readonly string[])[];
@@ -77,8 +79,8 @@ export class Cluster {
         folder,
         disk,
         before: [...(options.wrappers?.[id - 1] ?? []), ...(this.inNamespaces ? nodeSpace(id) : [])],
-        environment,
-        settings,
+        environment: { ...environment, ...options.bucket?.environment },
+        settings: { ...settings, ...options.bucket?.settings },
         onFall,
       });
     });
@@ -107,6 +109,7 @@ export class Cluster {
   async prepare(): Promise<void> {
     if (this.inNamespaces) await makeNetwork(this.ids);
     for (const { disk } of this.nodes) await disk.make();
+    await this.options.bucket?.start();
   }
 
   async start(): Promise<void> {
@@ -173,6 +176,7 @@ export class Cluster {
   async close(): Promise<void> {
     for (const node of this.nodes) node.signal("SIGCONT");
     await Promise.all(this.nodes.map((node) => node.close()));
+    await this.options.bucket?.close();
     for (const { disk } of this.nodes) if (disk.fileSystem !== null) await disk.unmount();
   }
 }

@@ -33,3 +33,9 @@ test("kinds that this machine cannot deal are lacking all the same; those that n
   expect(whatLacks(few, { ...asked, kinds: 11 })).toEqual([]);
   expect(whatLacks({ ...few, acknowledged: 5 }, { ...asked, forMs: 599_000 })).toEqual([]);
 });
+
+test("a tiered run must read records from the bucket", () => {
+  const withReads = (reads: number) => whatLacks({ ...result, bucket: { writes: 9, reads, removals: 0 } }, asked);
+  expect(withReads(0)).toEqual(["no records were read from the bucket"]);
+  expect(withReads(1)).toEqual([]);
+});

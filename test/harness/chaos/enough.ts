@@ -7,13 +7,20 @@ const OK_SHARE_LEAST = 0.3;
 const WHOLE = { forMs: 600_000, faults: 60, kinds: 12, acknowledged: 1_000_000 };
 
 export function whatLacks(
-  { faults, skipped, acknowledged, okShare }: Pick<Result, "faults" | "skipped" | "acknowledged" | "okShare">,
+  {
+    faults,
+    skipped,
+    acknowledged,
+    okShare,
+    bucket,
+  }: Pick<Result, "faults" | "skipped" | "acknowledged" | "okShare" | "bucket">,
   { forMs, planned, kinds }: { readonly forMs: number; readonly planned: number; readonly kinds: number },
 ): readonly string[] {
   const lacking: string[] = [];
   const took = faults.filter(({ seen }) => seen !== null);
   if (took.length < planned) lacking.push(`${planned - took.length} of ${planned} faults had no effect`);
   if (okShare < OK_SHARE_LEAST) lacking.push(`only ${Math.round(okShare * 100)} % of requests were ok`);
+  if (bucket?.reads === 0) lacking.push("no records were read from the bucket");
   if (forMs < WHOLE.forMs || kinds + skipped.length < KINDS.length) return lacking;
   const tookKinds = new Set(took.map(({ kind }) => kind)).size;
   if (took.length < WHOLE.faults)

@@ -4,6 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { Bucket, installServer } from "./bucket.js";
+import { BUCKET_FAULTS } from "./faults/bucket.js";
 import { endurance } from "./endurance/main.js";
 import { lacks } from "./machine.js";
 import { LiveLine, resultText, verdict } from "./report.js";
@@ -12,12 +14,14 @@ import type { FaultInjector } from "./faults/fault-injector.js";
 import { endWithParent, enter, folderInside } from "./sandbox.js";
 import { CONTROLS, drawSchedule, faultText, KINDS, type Schedule } from "./schedule.js";
 
-const USAGE = `npm run chaos -- [--seed N] [--minutes M] [--kinds a,b] [--data DIR] [--keep] [--plan] [--json]
+const USAGE = `npm run chaos -- [--seed N] [--minutes M] [--kinds a,b] [--tiered S] [--data DIR] [--keep] [--plan] [--json]
 
   --seed N      draws the whole schedule (default: a new one)
   --minutes M   how long faults are injected (default 10)
   --kinds a,b   only these: ${KINDS.map(({ name }) => name).join(", ")};
                 ${CONTROLS.map(({ name }) => name).join(", ")} loses records on purpose: that run must fail
+  --tiered S    tiers the topics to a local S3 server, minio or seaweedfs, and adds these faults:
+                ${BUCKET_FAULTS.map(({ name }) => name).join(", ")}
   --data DIR    where disks and logs lie while it runs (default: the system's temporary folder)
   --keep        leaves disks, logs and history of a green run too
   --plan        prints the schedule and ends
@@ -32,6 +36,7 @@ async function main(): Promise<number> {
       seed: { type: "string" },
       minutes: { type: "string", default: "10" },
       kinds: { type: "string" },
+      tiered: { type: "string" },
       data: { type: "string", default: tmpdir() },
       keep: { type: "boolean", default: false },
       plan: { type: "boolean", default: false },
@@ -41,7 +46,8 @@ async function main(): Promise<number> {
   });
   const minutes = Number(values.minutes);
   const names = values.kinds?.split(",");
-  const unknown = names?.filter((name) => ![...KINDS, ...CONTROLS].some((kind) => kind.name === name)) ?? [];
+  const usual = values.tiered === undefined ? KINDS : [...KINDS, ...BUCKET_FAULTS];
+  const unknown = names?.filter((name) => ![...usual, ...CONTROLS].some((kind) => kind.name === name)) ?? [];
   if (unknown.length > 0) process.stderr.write(`there is no fault ${unknown.join(", ")}\n`);
   if (values.help || unknown.length > 0 || !(minutes > 0)) {
     process.stdout.write(`${USAGE}\n`);
@@ -60,12 +66,14 @@ async function main(): Promise<number> {
         .join(" ")}`,
       ...faults.map(faultText),
     ].join("\n");
-  const wanted = names === undefined ? KINDS : [...KINDS, ...CONTROLS].filter(({ name }) => names.includes(name));
+  const wanted = names === undefined ? usual : [...usual, ...CONTROLS].filter(({ name }) => names.includes(name));
   if (values.plan) {
     process.stdout.write(`${describe(schedule(wanted))}\n`);
     return 0;
   }
 
+  // The sandbox has no network for the download.
+  const server = values.tiered === undefined ? null : installServer(values.tiered);
   const folder = folderInside() ?? mkdtempSync(join(values.data, "kontiki-chaos-"));
   if (folderInside() === null) {
     const code = await enter(folder);
@@ -95,6 +103,7 @@ async function main(): Promise<number> {
     skipped,
     lacks: missing,
     live,
+    bucket: server === null ? undefined : new Bucket(server, folder, !missing.has("namespaces")),
   });
   process.stdout.write(values.json ? `${JSON.stringify(result, null, 2)}\n` : `\n${resultText(result)}\n`);
   const green = verdict(result) === "green";
@@ -104,7 +113,7 @@ async function main(): Promise<number> {
   }
   writeFileSync(join(folder, "result.json"), JSON.stringify(result, null, 2));
   live.say(
-    `disks, logs and history are kept in ${folder} (an image: mount -o loop,ro node-1.img /mnt)\nagain: npm run chaos -- --seed ${seed} --minutes ${minutes}${values.kinds === undefined ? "" : ` --kinds ${values.kinds}`}`,
+    `disks, logs and history are kept in ${folder} (an image: mount -o loop,ro node-1.img /mnt)\nagain: npm run chaos -- --seed ${seed} --minutes ${minutes}${values.kinds === undefined ? "" : ` --kinds ${values.kinds}`}${values.tiered === undefined ? "" : ` --tiered ${values.tiered}`}`,
   );
   return green ? 0 : 1;
 }

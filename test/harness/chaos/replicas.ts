@@ -72,7 +72,9 @@ export function compareReplicas(
       if (damage !== null) differences.push(`${partition} of node ${id}: ${damage}`);
     const [first, ...others] = replicas;
     if (first === undefined) continue;
-    const starts = replicas.map(({ batches }) => batches.keys().next().value ?? 0);
+    const starts = replicas.map(
+      ({ id, batches }) => batches.keys().next().value ?? firstSegment(join(disks.get(id) ?? "", partition)),
+    );
     for (const other of others) {
       const difference = differ(first.batches, other.batches, hasRetention(partition) ? Math.max(...starts) : 0);
       if (difference !== null)
@@ -80,6 +82,16 @@ export function compareReplicas(
     }
   }
   return { compared, differences };
+}
+
+/** The start of a replica without batches. */
+function firstSegment(folder: string): number {
+  return parseInt(
+    readdirSync(folder)
+      .sort()
+      .find((name) => name.endsWith(".log")) ?? "0",
+    10,
+  );
 }
 
 function differ(one: Batches, other: Batches, start: number): readonly [string, string] | null {

@@ -9,7 +9,7 @@ export function clock(ms: number): string {
 }
 
 export function injectedText({ fault, beganMs, endedMs, seen, why }: InjectedFault): string {
-  return `${clock(beganMs)}  ${fault.kind} node ${fault.nodes.join(",")}, ${((endedMs - beganMs) / 1_000).toFixed(1)} s: ${seen ?? `NO EFFECT: ${why}`}`;
+  return `${clock(beganMs)}  ${fault.kind}${fault.nodes.length === 0 ? "" : ` node ${fault.nodes.join(",")}`}, ${((endedMs - beganMs) / 1_000).toFixed(1)} s: ${seen ?? `NO EFFECT: ${why}`}`;
 }
 
 /** A line over the one before it where a person watches, now and then a new one where not. */
@@ -45,6 +45,11 @@ export function resultText(result: Result): string {
     `${faults.filter(({ seen }) => seen !== null).length} faults of ${rows.filter(([, , took]) => Number(took) > 0).length} kinds took effect, of ${faults.length} planned`,
     `${acknowledged.toLocaleString("en")} records acknowledged (acks=all), ${result.read.toLocaleString("en")} found in the end; longest time without an acknowledgement ${(longestSilenceMs / 1_000).toFixed(1)} s`,
     `requests: ${requests.ok} ok, ${requests.failed} failed, ${requests.unknown} unknown (${Math.round(result.okShare * 100)} % ok)`,
+    ...(result.bucket === undefined
+      ? []
+      : [
+          `data objects in the bucket: ${result.bucket.writes} writes, ${result.bucket.reads} reads, ${result.bucket.removals} removals`,
+        ]),
     `well again ${typeof result.recoveredMs === "number" ? `${(result.recoveredMs / 1_000).toFixed(1)} s after the last fault` : `NOT: ${result.recoveredMs}`}`,
     ...Object.entries(result.errors).map(([message, count]) => `nodes said ${count} times: ${message}`),
     ...result.skipped.map(({ kind, why }) => `SKIPPED ${kind}: ${why}`),

@@ -6,6 +6,7 @@ import { createWriteStream } from "node:fs";
 import { join } from "node:path";
 import { once } from "node:events";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
+import type { Bucket } from "./bucket.js";
 import { DamageTracker } from "./damage-tracker.js";
 import { Clients, clientWorld, TOPICS } from "./clients.js";
 import { Cluster } from "./cluster.js";
@@ -29,6 +30,8 @@ export interface RunOptions {
   readonly skipped: Result["skipped"];
   readonly lacks: ReadonlyMap<Need, string>;
   readonly live: LiveLine;
+  /** Makes the topics tiered. */
+  readonly bucket: Bucket | undefined;
 }
 
 export interface Result {
@@ -47,6 +50,7 @@ export interface Result {
   /** Records in the partitions at the end. */
   readonly read: number;
   readonly requests: { readonly ok: number; readonly failed: number; readonly unknown: number };
+  readonly bucket?: Bucket["counts"];
   readonly okShare: number;
   readonly longestSilenceMs: number;
   /** How long it took to get well after the last fault; or what still ailed it. */
@@ -65,7 +69,7 @@ const FINAL_READ_MS = 180_000;
 const OVERTIME = 1.5;
 
 export async function run(options: RunOptions): Promise<Result> {
-  const { schedule, folder, forMs, kinds, lacks, live } = options;
+  const { schedule, folder, forMs, kinds, lacks, live, bucket } = options;
   const violations: Result["violations"][number][] = [];
   const injected: InjectedFault[] = [];
   let fromMs = performance.now();
@@ -86,6 +90,7 @@ export async function run(options: RunOptions): Promise<Result> {
     settings: schedule.settings,
     lacks,
     jumping,
+    bucket,
     world: asking,
     onFall: (node, how) => {
       if (!runner.excuses(node.id))
@@ -119,7 +124,7 @@ export async function run(options: RunOptions): Promise<Result> {
   };
   const clients = new Clients(site, SeededRandom.from(schedule.seed).fork("clients"), violate);
   fromMs = performance.now();
-  clients.start();
+  clients.start(bucket !== undefined);
   const watch = new Acknowledgements(clients, nowMs);
   const showing = setInterval(() => {
     watch.look();
@@ -150,6 +155,7 @@ export async function run(options: RunOptions): Promise<Result> {
         seen,
         why,
       })),
+      ...(bucket && { bucket: bucket.counts }),
       skipped: options.skipped,
       acknowledged: acknowledged.all,
       okShare: all === 0 ? 0 : requests.ok / all,
@@ -167,7 +173,11 @@ export async function run(options: RunOptions): Promise<Result> {
       recoveredMs,
       errors: errorsOf(cluster),
       violations,
-      invalid: whatLacks(shown, { forMs, planned: schedule.faults.length, kinds: kinds.length }),
+      invalid: whatLacks(shown, {
+        forMs,
+        planned: schedule.faults.length,
+        kinds: kinds.filter(({ lane }) => lane !== "bucket").length,
+      }),
     };
   } finally {
     clearInterval(showing);
@@ -204,6 +214,7 @@ async function compare(cluster: Cluster, violate: (rule: string, text: string) =
   const { compared, differences } = compareReplicas(
     disks,
     TOPICS.flatMap(({ name, partitions }) => Array.from({ length: partitions }, (_, i) => `${name}-${i}`)),
+    () => cluster.options.bucket !== undefined,
   );
   const expected = TOPICS.reduce((sum, { partitions, replicas }) => sum + partitions * replicas, 0);
   if (compared < expected) violate("replicas", `only ${compared} replicas are on the disks, of ${expected}`);

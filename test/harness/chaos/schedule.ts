@@ -18,7 +18,7 @@ export const KINDS: readonly FaultInjector[] = [
 ];
 /** Dealt only when asked for by name. */
 export const CONTROLS: readonly FaultInjector[] = LIES;
-export const LANES: readonly Lane[] = ["machines", "links", "damage"];
+export const LANES: readonly Lane[] = ["machines", "links", "damage", "bucket"];
 
 export interface Schedule {
   readonly seed: string;
@@ -92,5 +92,5 @@ export function faultText({ atMs, kind, nodes, forMs, with: drawn }: Fault): str
   const details = Object.entries(drawn).map(
     ([name, value]) => `${name} ${typeof value === "number" && !Number.isInteger(value) ? value.toFixed(3) : value}`,
   );
-  return `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${kind.padEnd(16)} node ${nodes.join(",").padEnd(10)} ${(forMs / 1_000).toFixed(1)} s${details.length === 0 ? "" : `  ${details.join(", ")}`}`;
+  return `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${kind.padEnd(16)} ${(nodes.length === 0 ? "" : `node ${nodes.join(",")}`).padEnd(15)} ${(forMs / 1_000).toFixed(1)} s${details.length === 0 ? "" : `  ${details.join(", ")}`}`;
 }

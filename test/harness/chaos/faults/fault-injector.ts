@@ -15,7 +15,7 @@ export interface Fault {
 }
 
 /** Faults of one lane come one after another, those of different lanes at the same time, on different nodes. */
-export type Lane = "machines" | "links" | "damage";
+export type Lane = "machines" | "links" | "damage" | "bucket";
 
 export interface Scene {
   readonly cluster: Cluster;
