@@ -21,7 +21,7 @@ export class ThreadObjects implements ObjectStore {
 
   put(key: string, bytes: Uint8Array): Promise<void> {
     // Small buffers come from a pool, which must not be transferred.
-    const own = bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
+    const own = bytes.buffer.byteLength > Buffer.poolSize ? bytes : new Uint8Array(bytes);
     return this.#ask("put", [key, own], [own.buffer as ArrayBuffer]);
   }
 

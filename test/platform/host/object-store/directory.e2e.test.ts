@@ -32,8 +32,8 @@ describe("on a worker thread", () => {
 
   objectStoreContract(open);
 
-  test("a put transfers its buffer", async () => {
-    const bytes = new Uint8Array(100);
+  test("a put transfers its buffer, even if it is partly filled", async () => {
+    const bytes = new Uint8Array(2 ** 20).subarray(0, 100_000);
     await open().put("a", bytes);
     expect(bytes).toHaveLength(0);
   });
