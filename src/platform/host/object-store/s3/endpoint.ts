@@ -45,7 +45,8 @@ export function targetOf(location: string, options: StoreOptions, environment: E
   const isAmazon = AMAZON.test(endpoint.hostname);
   const ofHost = isAmazon ? AMAZON_REGION.exec(endpoint.hostname)?.[1] : undefined;
   const region = options.s3Region?.trim() ?? ofHost ?? named ?? "us-east-1";
-  const style = options.s3Addressing ?? profile.values.get("s3.addressing_style");
+  const style =
+    options.s3Addressing ?? variable(environment, "KONTIKI_S3_ADDRESSING") ?? profile.values.get("s3.addressing_style");
   // A certificate for *.s3... does not cover a name with dots.
   const isVirtual = style === "virtual" || (style !== "path" && isAmazon && /^[a-z\d-]+$/.test(bucket));
   if (isVirtual && /^\[|^[\d.]+$/.test(endpoint.hostname))
