@@ -149,6 +149,20 @@ balance:
   timeZone: "" # such as Europe/Oslo; the time zone of the Kubernetes control plane if empty
   throttle: "" # bytes per second; scaling.throttle if empty
 
+# The bucket for topics with remote.storage.enable, see docs/operate/tiered-storage.md. A change restarts the brokers; changes to the Secrets' contents are loaded without a restart.
+tieredStorage:
+  s3:
+    url: "" # s3://bucket/prefix; no tiered storage if empty. Do not change it while a topic is tiered
+    endpoint: "" # on AWS: https://s3.REGION.amazonaws.com
+    region: "" # if empty, the region of an AWS endpoint, otherwise us-east-1
+    addressing: "" # path or virtual; if empty, virtual on AWS, otherwise path
+    secret: "" # a Secret with an AWS credentials file that has the profile `default`
+    credentialsKey: credentials # the file's key in that Secret
+    caSecret: "" # trust the ca.crt of this Secret
+    roleArn: "" # instead of a Secret: an IAM role that trusts the service account FULLNAME
+    stsEndpoint: "" # required with roleArn; on AWS: https://sts.REGION.amazonaws.com
+    audience: sts.amazonaws.com # the audience of the service account token
+
 # A CronJob that runs `kontiki backup`, see docs/operate/backup.md. Set s3.url or existingClaim. Changing these values does not restart any node.
 backup:
   enabled: false

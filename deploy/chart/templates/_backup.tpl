@@ -42,36 +42,13 @@ These options are passed by environment variables, since older images refuse unk
 env:
   - {name: KONTIKI_BOOTSTRAP, value: {{ include "kontiki.bootstrap" . | quote }}}
   {{- if $s3.url }}
-  {{- range $name, $value := dict "AWS_ENDPOINT_URL_S3" $s3.endpoint "AWS_REGION" $s3.region "KONTIKI_S3_ADDRESSING" $s3.addressing "AWS_ROLE_ARN" $s3.roleArn "AWS_ENDPOINT_URL_STS" $s3.stsEndpoint }}
-  {{- with $value }}
-  - {name: {{ $name }}, value: {{ quote . }}}
-  {{- end }}
-  {{- end }}
-  {{- if $s3.secret }}
-  - {name: AWS_SHARED_CREDENTIALS_FILE, value: /etc/kontiki-s3/{{ $s3.credentialsKey | default "credentials" }}}
-  {{- end }}
-  {{- if $s3.caSecret }}
-  - {name: AWS_CA_BUNDLE, value: /etc/kontiki-s3-ca/ca.crt}
-  {{- end }}
-  {{- if $s3.roleArn }}
-  - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /etc/kontiki-s3-token/token}
-  {{- end }}
+  {{- include "kontiki.s3Variables" $s3 | nindent 2 }}
   {{- end }}
 volumes:
   {{- with .Values.backup.existingClaim }}
   - {name: backup, mountPath: /backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
   {{- else }}
-  {{- range $name, $secret := dict "s3" $s3.secret "s3-ca" $s3.caSecret }}
-  {{- with $secret }}
-  - {name: {{ $name }}, mountPath: /etc/kontiki-{{ $name }}, readOnly: true, secret: {secretName: {{ quote . }}}}
-  {{- end }}
-  {{- end }}
-  {{- if $s3.roleArn }}
-  - name: s3-token
-    mountPath: /etc/kontiki-s3-token
-    readOnly: true
-    projected: {sources: [{serviceAccountToken: {path: token, audience: {{ $s3.audience | default "sts.amazonaws.com" | quote }}, expirationSeconds: 3600}}]}
-  {{- end }}
+  {{- include "kontiki.s3Volumes" $s3 | nindent 2 }}
   {{- end }}
 {{- end -}}
 
@@ -87,20 +64,7 @@ volumes:
 {{- if $backup.folder -}}
 {{- fail "backup.folder: this value applies only to backup.existingClaim; for S3, add the prefix to backup.s3.url" -}}
 {{- end -}}
-{{- if not $s3.endpoint -}}
-{{- fail "backup.s3.endpoint: set the URL of the S3 server, which on AWS is https://s3.REGION.amazonaws.com" -}}
-{{- end -}}
-{{- if and $s3.secret $s3.roleArn -}}
-{{- fail "backup.s3: set either secret or roleArn" -}}
-{{- end -}}
-{{- $names := list -}}
-{{- range $backup.extraEnv }}{{ $names = append $names .name }}{{ end -}}
-{{- if not (or $s3.secret $s3.roleArn (has "AWS_ACCESS_KEY_ID" $names)) -}}
-{{- fail "backup.s3.secret: specify a Secret with an AWS credentials file, or set backup.s3.roleArn; docs/operate/kubernetes-backup.md shows both" -}}
-{{- end -}}
-{{- if and $s3.roleArn (not $s3.stsEndpoint) -}}
-{{- fail "backup.s3.stsEndpoint: set the URL of the service that exchanges the pod's token for credentials, which on AWS is https://sts.REGION.amazonaws.com" -}}
-{{- end -}}
+{{- include "kontiki.checkS3" (dict "name" "backup.s3" "s3" $s3 "env" $backup.extraEnv) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

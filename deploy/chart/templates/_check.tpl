@@ -8,6 +8,7 @@
 {{- include "kontiki.checkSecurity" . -}}
 {{- include "kontiki.checkVolumes" . -}}
 {{- include "kontiki.checkBackup" . -}}
+{{- include "kontiki.checkTieredStorage" . -}}
 {{- include "kontiki.checkSharedMachines" . -}}
 {{- if and (not .Values.controller.combined) (lt (int .Values.broker.replicas) 1) -}}
 {{- fail "broker.replicas: with controller.combined=false the cluster would have no broker: set broker.replicas to at least 1, or at least 3 for replication" -}}

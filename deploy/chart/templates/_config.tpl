@@ -53,6 +53,9 @@ kontiki.console.listener=localhost:8081
 kontiki.console.changes=false
 {{- end }}
 {{- if $serves }}{{ include "kontiki.schemasSettings" .root }}{{ end }}
+{{- with and $serves (include "kontiki.tierBucket" .root | fromJson).url }}
+remote.log.storage.url={{ . }}
+{{- end }}
 log.dirs={{ include "kontiki.logDirs" . }}
 {{- include "kontiki.takeoverSettings" . }}
 {{- if eq $values.rack.from "podLabel" }}

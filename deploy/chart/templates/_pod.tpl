@@ -43,6 +43,8 @@ spec:
 {{- $values := $root.Values -}}
 {{- $pool := index $values .pool -}}
 {{- $serves := or (eq .pool "broker") $values.controller.combined -}}
+{{- $bucket := ternary (include "kontiki.tierBucket" $root | fromJson) dict $serves -}}
+{{- $bucketVolumes := include "kontiki.s3Volumes" $bucket | fromYamlArray -}}
 metadata:
   labels:
     {{- include "kontiki.memberLabels" $root | nindent 4 }}
@@ -86,6 +88,7 @@ spec:
         {{- if not (include "kontiki.hasOtherLogDirs" $root) }}
         - {name: KAFKA_LOG_DIRS, value: {{ include "kontiki.logDirs" . | quote }}}
         {{- end }}
+        {{- with include "kontiki.s3Variables" $bucket | trim }}{{ . | nindent 8 }}{{ end }}
         {{- $heap := include "kontiki.heap" $pool }}
         {{- range $values.extraEnv }}
         {{- $variable := . }}
@@ -155,6 +158,9 @@ spec:
         - {name: config, mountPath: /etc/kontiki, readOnly: true}
         - {name: members, mountPath: /etc/kontiki-members, readOnly: true}
         {{- with include "kontiki.secretMounts" $root | trim }}{{ . | nindent 8 }}{{ end }}
+        {{- range $bucketVolumes }}
+        - {{ pick . "name" "mountPath" "readOnly" | toJson }}
+        {{- end }}
         {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
     {{- with $values.sidecars }}{{ toYaml . | nindent 4 }}{{ end }}
   volumes:
@@ -162,6 +168,9 @@ spec:
     - {name: config, configMap: {name: {{ include "kontiki.fullname" $root }}-{{ .pool }}}}
     - {name: members, configMap: {name: {{ include "kontiki.fullname" $root }}-members}}
     {{- with include "kontiki.secretVolumes" $root | trim }}{{ . | nindent 4 }}{{ end }}
+    {{- range $bucketVolumes }}
+    - {{ omit . "mountPath" "readOnly" | toJson }}
+    {{- end }}
     {{- with $values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end -}}
 

@@ -194,10 +194,12 @@ either Helm is about to create the namespace, or it only renders templates, and 
 {{- range $name, $user := .Values.users -}}
 {{- with $user.passwordFrom }}{{ $wanted = append $wanted (dict "value" (printf "users.%s.passwordFrom" $name) "name" .secret "keys" (list (.key | default "password"))) }}{{ end -}}
 {{- end -}}
-{{- $s3 := (.Values.backup | default dict).s3 | default dict -}}
-{{- if and $s3.url .Values.backup.enabled -}}
-{{- $wanted = append $wanted (dict "value" "backup.s3.secret" "name" $s3.secret "keys" (list ($s3.credentialsKey | default "credentials"))) -}}
-{{- $wanted = append $wanted (dict "value" "backup.s3.caSecret" "name" $s3.caSecret "keys" (list "ca.crt")) -}}
+{{- $buckets := dict "tieredStorage" (include "kontiki.tierBucket" . | fromJson) -}}
+{{- $backup := .Values.backup | default dict -}}
+{{- if and $backup.enabled ($backup.s3 | default dict).url }}{{ $_ := set $buckets "backup" $backup.s3 }}{{ end -}}
+{{- range $name, $s3 := $buckets -}}
+{{- $wanted = append $wanted (dict "value" (printf "%s.s3.secret" $name) "name" $s3.secret "keys" (list ($s3.credentialsKey | default "credentials"))) -}}
+{{- $wanted = append $wanted (dict "value" (printf "%s.s3.caSecret" $name) "name" $s3.caSecret "keys" (list "ca.crt")) -}}
 {{- end -}}
 {{- range $wanted -}}
 {{- if and .name (not $hasNamespace) -}}

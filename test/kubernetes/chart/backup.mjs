@@ -48,7 +48,7 @@ export const filesIn = (folder) =>
 export const BOOTSTRAP = "r-kontiki.shop.svc.cluster.local:9092";
 
 /** Refuses everything but a token, over TLS, and remembers who asked for what. test/harness/foreign/s3 has real servers. */
-async function refusingS3() {
+export async function refusingS3() {
   const signer = authority();
   const certificate = signer.sign("s3", ["127.0.0.1"]);
   signer.remove();

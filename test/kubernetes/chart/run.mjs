@@ -24,6 +24,7 @@ import { checkSecurity } from "./security.mjs";
 import { commandsKnown, externalOf, layOut, readSettingsOf, startNode } from "./settings.mjs";
 import { checkTakeover } from "./takeover.mjs";
 import { checkTeams } from "./teams.mjs";
+import { checkTieredStorage } from "./tiered-storage.mjs";
 import { fromCache, helm, install, MAJORS } from "./tools.mjs";
 import { againstSchemas, againstTypes } from "./types.mjs";
 import { checkWritten } from "./written.mjs";
@@ -562,5 +563,6 @@ await checkBackup({
 });
 const objectsWith = async (...pairs) => objectsOf(await render(4, ...set(...pairs)));
 await checkBalance({ check, folder: app.folder, rendered, objectsWith });
+await checkTieredStorage({ check, chart, objectsOf, rendered });
 app.remove();
 end();
