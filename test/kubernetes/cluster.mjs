@@ -6,7 +6,7 @@ import { helm, kubectl, NAMESPACE } from "./target.mjs";
 
 export const RELEASE = "kontiki";
 export const CHART = `${ROOT}/deploy/chart`;
-const POD_SECURITY = {
+export const POD_SECURITY = {
   pod: { runAsNonRoot: true, runAsUser: 10_001, seccompProfile: { type: "RuntimeDefault" } },
   container: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ["ALL"] } },
 };

@@ -46,6 +46,12 @@ const PACKAGES = [
     programs: ["traefik"],
     isOnDemand: true, // only one scenario needs it
   },
+  {
+    file: "minio-server-2025.01.20.14.49.07-hbcca054_1",
+    sha256: "64ec235861580506d91aea596e7459afe2587322567246a35b247318606db43b",
+    programs: ["minio"],
+    isOnDemand: true,
+  },
 ];
 
 export const CACHE = resolve(

@@ -20,6 +20,7 @@ import { SCHEMAS } from "./schemas.mjs";
 import { SECURE } from "./secure.mjs";
 import { TAKEOVERS } from "./takeover.mjs";
 import { TEAMS } from "./teams.mjs";
+import { TIERED } from "./tiered.mjs";
 import { UPGRADES } from "./upgrades.mjs";
 
 export const NEEDS = {
@@ -40,6 +41,7 @@ export const SCENARIOS = {
   ...LARGE_MACHINES,
   ...RUNBOOKS,
   ...SCHEMAS,
+  ...TIERED,
   ...CONNECT,
   ...TAKEOVERS,
 };
