@@ -48,6 +48,8 @@ export class LogStart {
         `the log start offset cannot exceed the log end offset ${this.state.end}`,
         to,
       );
+    // The records remain readable in the bucket, but recovery can no longer find their leader epochs.
+    if (to > (this.state.tiered?.start ?? Infinity)) await unlessExhausted(() => this.files.saveEpochs(this.state));
     if (await unlessExhausted(() => this.#raise(to))) return;
     this.dropSegments();
     await this.removeDropped();
