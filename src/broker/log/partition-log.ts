@@ -49,6 +49,7 @@ import { ReadPlanner } from "./read/read-planner.js";
 import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
 import { LogRepair } from "./recover/open-log-corruption-handling.js";
 import type { RecoveredLog } from "./recover/recovered-log.js";
+import { repairSnapshot } from "./recover/repair-snapshot.js";
 import { readResumePoint, type ResumePoint } from "./resume-point.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
@@ -442,6 +443,11 @@ export class PartitionLog implements CheckpointedLog {
   /** Like `raiseStart`, but skipped if the log is closed or waiting for disk space. */
   dropLocal(to: number): Promise<void> {
     return this.#lane.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
+  }
+
+  /** Rebuilds the producer snapshot of the segment that contains `at`, if it is missing or corrupt. */
+  async repairSnapshot(at: number): Promise<void> {
+    await unlessExhausted(() => this.#lane.unlessWaiting(() => repairSnapshot(this.#state, this.parts.files, at)));
   }
 
   /** The state at the base offset of a segment. */

@@ -77,7 +77,9 @@ export class TieredPartition implements BlockSource {
   get deletableEnd(): number {
     const { log, highWatermark } = this.replica;
     if (this.remote.bucket.store === null || this.#isManifestLost || divergesFrom(log, this.row)) return 0;
-    return Math.min(this.row.end, highWatermark, log.durableEnd);
+    // The snapshot that replaces a segment's producer state is durable once its roll has ended.
+    const rolledEnd = log.segments.findLast(({ indexed }) => indexed)?.next ?? 0;
+    return Math.min(this.row.end, highWatermark, log.durableEnd, rolledEnd);
   }
 
   get isIdle(): boolean {

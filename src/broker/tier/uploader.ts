@@ -55,9 +55,10 @@ export class Upload {
       throw new UploadStopped("the leader's log does not match the bucket: move the leadership to another replica");
     const later = this.#from > pendingFrom(old) ? await this.#fillGap() : null;
     if (later !== null) return later;
+    const end = due.at(-1)?.next ?? this.#from;
+    await replica.log.repairSnapshot(end);
     const previous = await remote.manifest(old);
     const start = previous === null ? this.#from : old.start;
-    const end = due.at(-1)?.next ?? this.#from;
     const list = await this.#extend(previous, start, due);
     if (!this.isLeading()) throw new UploadStopped();
     const isExtended = end > old.end && end > start;

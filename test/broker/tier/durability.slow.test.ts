@@ -167,3 +167,28 @@ test("a leader that lacks offsets after the bucket's end does not skip them", as
   await stage.offloaded();
   expect(await stage.read()).toEqual(range(0, 13));
 });
+
+test.each([1, 2])("a producer snapshot that node %i has lost is rebuilt before its records leave", async (id) => {
+  const stage = await TieredStage.make({}, [1, 2]);
+  const heal = stage.bucket.inject({ outage: "fail" });
+  await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  await stage.write(8);
+  await stage.until("the roll has ended", () => stage.replica(id).log.segments[1]?.indexed === true);
+  stage.cluster.node(id).machine.disk.tree.unlink("/data/t-0/00000000000000000008.snapshot");
+  heal();
+  await stage.offloaded(id);
+  if (id === 2) await stage.moveTo(2);
+  await stage.moveTo(3);
+  expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+});
+
+test("the leader epochs of deleted local segments survive a power loss", async () => {
+  const stage = await TieredStage.make({}, [1, 2], { "log.flush.offset.checkpoint.interval.ms": "600000" });
+  await stage.write(9);
+  await stage.offloaded(2);
+  const node = stage.cluster.node(2);
+  node.machine.powerLoss("none");
+  node.start();
+  await stage.until("it is ready", () => node.isReady);
+  expect(stage.replica(2).log.resumePoint(8).epochs).toEqual([{ epoch: 0, start: 0 }]);
+});

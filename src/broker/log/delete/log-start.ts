@@ -15,6 +15,7 @@ import { parsePartitionDirName } from "../files/file-names.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
+import { repairSnapshot } from "../recover/repair-snapshot.js";
 import type { Segment } from "../segment.js";
 import { deletions, expiredSegments, type SegmentFacts } from "./retention.js";
 import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
@@ -48,8 +49,11 @@ export class LogStart {
         `the log start offset cannot exceed the log end offset ${this.state.end}`,
         to,
       );
-    // The records remain readable in the bucket, but recovery can no longer find their leader epochs.
-    if (to > (this.state.tiered?.start ?? Infinity)) await unlessExhausted(() => this.files.saveEpochs(this.state));
+    // The records remain readable in the bucket, but recovery can no longer find their leader epochs and producers.
+    if (to > (this.state.tiered?.start ?? Infinity)) {
+      await unlessExhausted(() => this.files.saveEpochs(this.state));
+      await unlessExhausted(() => repairSnapshot(this.state, this.files, to));
+    }
     if (await unlessExhausted(() => this.#raise(to))) return;
     this.dropSegments();
     await this.removeDropped();
