@@ -4,10 +4,17 @@ import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import type { ClusterClient, LedPartition } from "../cluster/cluster-client.js";
 import type { KafkaClient } from "../cluster/single-broker-client.js";
+import { Retriable } from "../cluster/errors.js";
 import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 
-const TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
+const TIMESTAMPS = {
+  latest: -1,
+  earliest: -2,
+  "max-timestamp": -3,
+  "earliest-local": -4,
+  "latest-tiered": -5,
+} as const;
 
 /** "latest" is the high watermark. A number is a time in ms, and finds the first record from then on. */
 export type OffsetSpec = keyof typeof TIMESTAMPS | number;
@@ -92,3 +99,17 @@ export async function listTopicOffsets(
   if (failed !== undefined) throw errorOf(`partition ${failed.partition} of ${topic}`, failed);
   return new Map(listed.map(({ partition, offset }) => [partition, offset]));
 }
+
+/**
+ * Whether the offset is below the leader's local log. A fetch that returns neither records nor an error there is still
+ * waiting for tiered storage, and has not found a gap or the end of the log.
+ */
+export async function isRemote(leader: KafkaClient, where: TopicPartition, offset: number): Promise<boolean> {
+  const [local] = await listOffsets(leader, [where], "earliest-local");
+  if (local === undefined || local.error === "UNSUPPORTED_VERSION") return false;
+  if (local.error !== "NONE") throw errorOf(partitionKey(where), local);
+  return offset < local.offset;
+}
+
+export const notDownloaded = (where: TopicPartition, offset: number): Retriable =>
+  new Retriable(`offset ${offset} of ${partitionKey(where)} has not arrived from tiered storage`);

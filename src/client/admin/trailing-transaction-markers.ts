@@ -13,6 +13,8 @@ const MARKER_MAX_BYTES = 128;
 /** Fetch limits per partition and per leader. A tail that exceeds them is assumed to contain consumable records. */
 const TAIL_MAX_BYTES = 64 << 10;
 const RESPONSE_MAX_BYTES = 4 << 20;
+/** The same is assumed of a tail that takes longer to arrive from tiered storage. */
+const DOWNLOAD_MS = 250;
 
 /** The offsets of a partition from `from` up to its end. */
 export interface Tail extends TopicPartition {
@@ -46,7 +48,8 @@ async function withoutRecords<T extends Tail>(
     ofTopic.slice(0, 1).map(({ topic, topicId }) => ({ topic, topicId, ofTopic })),
   );
   const { responses } = await leader.ask(FetchRequest, FetchResponse, {
-    ...{ maxWaitMs: 0, minBytes: 0, maxBytes: RESPONSE_MAX_BYTES, isolationLevel: 1, sessionEpoch: -1, rackId: "" },
+    ...{ maxWaitMs: DOWNLOAD_MS, minBytes: 0, maxBytes: RESPONSE_MAX_BYTES },
+    ...{ isolationLevel: 1, sessionEpoch: -1, rackId: "" },
     topics: topics.map(({ topic, topicId, ofTopic }) => ({
       ...{ topic, topicId },
       partitions: ofTopic.map((tail) => {

@@ -10,6 +10,7 @@
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { isRemote, notDownloaded } from "../../client/admin/list-offsets.js";
 import { emptyTailEnd } from "../copy/detect-empty-log-tail.js";
 import { fetchError, fetchStored, type Place } from "../copy/fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -235,7 +236,11 @@ export class LogBackup {
     if (error !== null) throw error;
     const diverges = fetched.divergingEpoch.epoch >= 0;
     if (!diverges && fetched.highWatermark < wanted.offset) throw new Retriable("the leader is still catching up");
-    return { batches: batchesIn(fetched.records ?? new Uint8Array(0)), diverges };
+    const batches = batchesIn(fetched.records ?? new Uint8Array(0));
+    const isWithheld = batches.length === 0 && !diverges && wanted.offset < fetched.highWatermark;
+    if (isWithheld && (await isRemote(leader, this.place, wanted.offset)))
+      throw notDownloaded(this.place, wanted.offset);
+    return { batches, diverges };
   }
 
   async #store(batches: readonly Batch[], hasGaps: boolean): Promise<void> {

@@ -15,6 +15,7 @@ import {
 import type { DiskSpaceGate } from "./disk-space-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
+import { isRemote, notDownloaded } from "../../client/admin/list-offsets.js";
 import { deleteRecords } from "../../client/admin/topics.js";
 
 /** Limits the offsets that one append skips, because every `SPAN_MAX` offsets roll a segment in the target. */
@@ -79,6 +80,7 @@ export class TargetLog {
       if (fetched === undefined || fetched.highWatermark <= offset)
         throw new Retriable(`${this.key} does not serve offset ${offset} yet`);
       const bytes = fetched.records ?? new Uint8Array(0);
+      if (bytes.length === 0 && (await isRemote(leader, this.place, offset))) throw notDownloaded(this.place, offset);
       return splitBatches(bytes).spans.map(({ position }) => readBatchHeader(bytes, position));
     });
   }

@@ -2,11 +2,15 @@
  * Reads the last records of a partition. Offset arithmetic cannot find them, because compaction leaves gaps, and
  * markers and aborted records also have offsets.
  */
+import { isRemote, notDownloaded } from "../../client/admin/list-offsets.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { type Consumed, type FetchRange, fetchRecords, type Select } from "./fetch-records.js";
+
+/** Downloads are awaited in place, because the caller's retry would start again at the newest record. */
+const DOWNLOAD_MS = 30_000;
 
 /**
  * Reads backwards in windows of doubling size until enough records are found.
@@ -40,7 +44,8 @@ export async function lastOfPartition<T>(
 }
 
 async function* readRange(leader: KafkaClient, range: FetchRange, committed: boolean) {
-  for (let from = range.from; from < range.end;) {
+  const { clock } = leader.reach;
+  for (let [from, movedMs] = [range.from, clock.nowMs()]; from < range.end;) {
     const [fetched] = await fetchRecords(leader, [{ ...range, from }], committed);
     if (fetched === undefined || fetched.error === "out-of-range")
       throw new Retriable(`${partitionKey(range)} no longer has offset ${from}`);
@@ -48,9 +53,13 @@ async function* readRange(leader: KafkaClient, range: FetchRange, committed: boo
     const before = from;
     for (const { records, next } of fetched.batches) {
       yield records;
-      from = next;
+      [from, movedMs] = [next, clock.nowMs()];
     }
     if (from > before) continue;
+    if (await isRemote(leader, range, from)) {
+      if (clock.nowMs() - movedMs < DOWNLOAD_MS) continue;
+      throw notDownloaded(range, from);
+    }
     if (fetched.logEnd >= range.end) return; // compaction has removed the rest
     throw new Retriable(`the leader of ${partitionKey(range)} does not serve offset ${from} yet`);
   }

@@ -15,17 +15,19 @@ export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): b
 /**
  * Whether the fetch can complete now. A full response is always enough: batches are served whole, so a `minBytes` equal
  * to the size limit might never be reached. Empty batches do not count. They are sent when the wait expires, so that
- * clients can skip them.
+ * clients can skip them. As in Kafka, even a `minBytes` of 0 waits for a download if there is nothing else to send.
  */
 export function isEnough(lookups: readonly Lookup[], options: FetchOptions): boolean {
   let bytes = 0;
+  let isDownloading = false;
   for (const lookup of lookups) {
     if (lookup.error !== "NONE" || lookup.diverging !== null || lookup.plan?.full === true) return true;
     // A follower redirects only after the wait, because the leader might send the consumer straight back.
     if (lookup.preferred !== null && lookup.replica?.role.name === "leader") return true;
     if (lookup.plan?.isEmpty === false) bytes += lookup.plan.bytes;
+    else if (lookup.plan?.loaded !== undefined && lookup.plan.bytes === 0) isDownloading = true;
   }
-  return bytes >= options.minBytes;
+  return bytes >= options.minBytes && (bytes > 0 || !isDownloading);
 }
 
 // `failed` and `served` list every property in the same order. An object spread would be slower, and they run for each

@@ -30,12 +30,12 @@ export function planFromTier(
   replica: Replica,
   range: TierRange,
   { acceptsEmpty }: FetchOptions,
-): FetchPlan | "local" | null {
+): FetchPlan | "local" {
   const { from } = range;
   const { log } = replica;
   const read = tier?.read(replica, range) ?? "failed";
   if (read === "failed") return planOf("KAFKA_STORAGE_ERROR", from, true);
-  if (read === "downloading") return acceptsEmpty === true ? null : planOf(MOVED, from, true);
+  if (read === "downloading") return planOf(acceptsEmpty === true ? inMemory([], from, from) : MOVED, from, true);
   if (read !== "gap") return planOf(read, from, false);
   if (log.start < range.upTo) return "local";
   const batches = emptyBatches({ base: from, next: range.upTo }, log.epochAt(offset(range.upTo - 1)));

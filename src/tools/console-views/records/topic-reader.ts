@@ -7,7 +7,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/list-offsets.js";
+import { isRemote, type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/list-offsets.js";
 import { Retriable, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
 import { permissionFor } from "../../../client/cluster/error-responses.js";
@@ -21,6 +21,8 @@ const RESPONSE_MAX_BYTES = 4 << 20;
  * clients in between.
  */
 const LOOKUPS_BY_TIME = 50;
+/** How long one fetch waits for tiered storage, and how long all fetches of a reader do. */
+const DOWNLOAD_MS = { fetch: 500, total: 5_000 };
 
 export interface Wanted {
   readonly partition: number;
@@ -32,6 +34,7 @@ export interface Wanted {
 export class TopicReader {
   /** The reason why each failed partition is skipped. */
   readonly failed = new Map<number, string>();
+  #downloadDeadlineMs: number | null = null;
 
   constructor(
     readonly leaders: TopicLeaders,
@@ -58,7 +61,7 @@ export class TopicReader {
 
   /**
    * Fetches without waiting for new records. The first partition on each leader gets at least one whole batch.
-   * @returns a response for each partition that has not failed
+   * @returns a response for each partition that has not failed, and is not waiting for tiered storage
    */
   async fetch(
     wanted: readonly Wanted[],
@@ -71,14 +74,14 @@ export class TopicReader {
         return { partition, fetchOffset: BigInt(fetchOffset), partitionMaxBytes: maxBytes };
       });
       const response = await leader.ask(FetchRequest, FetchResponse, {
-        ...{ maxWaitMs: 0, minBytes: 0, maxBytes: RESPONSE_MAX_BYTES, sessionEpoch: -1, rackId: "" },
+        ...{ maxWaitMs: DOWNLOAD_MS.fetch, minBytes: 0, maxBytes: RESPONSE_MAX_BYTES, sessionEpoch: -1, rackId: "" },
         isolationLevel: this.isCommitted ? 1 : 0,
         topics: [{ topic, topicId, partitions }],
       });
       if (response.throttleTimeMs > 0 && response.responses.length === 0)
         throw new UserError(`your fetch quota is exceeded: try again in ${response.throttleTimeMs} ms`);
       const found = new Map(response.responses[0]?.partitions.map((one) => [one.partitionIndex, one]));
-      for (const [i, { partition, end }] of ones.entries()) {
+      for (const [i, { partition, fetchOffset, end }] of ones.entries()) {
         const one = found.get(partition);
         const bytes = one?.records ?? new Uint8Array(0);
         const errorCode = one === undefined ? response.errorCode || -1 : one.errorCode;
@@ -86,6 +89,12 @@ export class TopicReader {
         else if (one === undefined || errorCode !== 0) this.#onError(partition, errorName(errorCode));
         else if (Number(this.isCommitted ? one.lastStableOffset : one.highWatermark) < end)
           this.failed.set(partition, "the leader has just changed");
+        else if (
+          bytes.length === 0 &&
+          (i === 0 || this.#isOverdue) &&
+          (await isRemote(leader, { topic, partition }, fetchOffset))
+        )
+          this.#onDownloading(partition);
         else responses.set(partition, { bytes, aborted: one.abortedTransactions ?? [], maxBytes, isFirst: i === 0 });
       }
     });
@@ -119,6 +128,15 @@ export class TopicReader {
     });
     // Wait for all requests before throwing. Otherwise a late one could open a connection that is never closed.
     for (const result of await Promise.allSettled(asked)) if (result.status === "rejected") throw result.reason;
+  }
+
+  get #isOverdue(): boolean {
+    return this.leaders.first.reach.clock.nowMs() >= (this.#downloadDeadlineMs ?? Infinity);
+  }
+
+  #onDownloading(partition: number): void {
+    this.#downloadDeadlineMs ??= this.leaders.first.reach.clock.nowMs() + DOWNLOAD_MS.total;
+    if (this.#isOverdue) this.failed.set(partition, "the records have not arrived from tiered storage");
   }
 
   /** @throws UserError if the user is not authorized to read the topic */
