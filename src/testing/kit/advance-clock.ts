@@ -9,7 +9,10 @@ import type { Nodes } from "./simulated-node-set.js";
 const STEP_SHARE = 0.1;
 /** Simulated time after each step for work that a timer started, such as committing and replicating a marker. */
 const STEP_WORK_MS = 20;
-const LAST_WORK_MS = 50;
+/** The checks run twice, because compaction only processes segments that the retention check has rolled. */
+const LAST_CHECKS = { count: 2, workMs: 50 };
+/** A tiered segment is rolled, uploaded and expired in turn, and the bucket cleaner then needs four rounds. */
+const LAST_TIERED_CHECKS = { count: 8, workMs: 150 };
 /**
  * While the cluster is partitioned or unsettled, the nodes' internal heartbeats and timeouts advance too. They run long
  * enough for an isolated follower to leave the ISR, up to a fixed maximum.
@@ -30,9 +33,10 @@ export async function advance(nodes: Nodes, ms: number): Promise<void> {
     await nodes.run(STEP_WORK_MS);
     passedMs += byMs;
   }
-  // The checks run twice, because compaction only processes segments that the retention check has rolled.
-  for (let i = 0; i < 2; i++) {
+  const { topics, tombstones } = nodes.image.tiers;
+  const { count, workMs } = topics.size + tombstones.size > 0 ? LAST_TIERED_CHECKS : LAST_CHECKS;
+  for (let i = 0; i < count; i++) {
     clock.checkNow();
-    await nodes.run(LAST_WORK_MS);
+    await nodes.run(workMs);
   }
 }

@@ -19,6 +19,7 @@ const CALM_MS = 100;
 export interface ClusterCopy {
   /** Each node's disk. `incarnation` is set if the broker was running, so that its disk image has all its writes. */
   readonly nodes: readonly { readonly disk: DiskImage; readonly incarnation: Uuid | undefined }[];
+  readonly objects: ReadonlyMap<string, Uint8Array>;
   readonly aheadMs: number;
   readonly logs: readonly PartitionContent[];
 }
@@ -32,6 +33,7 @@ export async function copyCluster(nodes: Nodes): Promise<ClusterCopy> {
       disk: machine.disk.image(),
       incarnation: broker?.isReady() === true ? image.broker(config.nodeId)?.incarnation : undefined,
     })),
+    objects: new Map(nodes.bucket.objects),
     aheadMs: nodes.clock.aheadMs,
     logs,
   };
@@ -47,6 +49,7 @@ export async function restoreCluster(nodes: Nodes, copy: ClusterCopy): Promise<v
       nodes.reconnect(node);
       node.machine.disk.load(copy.nodes[i]?.disk ?? node.machine.disk.image());
     }
+    nodes.replaceBucket(copy.objects);
     for (const node of nodes.all) node.startController();
     await moveOn(nodes);
     for (const [i, node] of nodes.all.entries()) node.startBroker(copy.nodes[i]?.incarnation);

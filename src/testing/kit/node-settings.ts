@@ -70,6 +70,7 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
   yield ["transaction.state.log.num.partitions", "1"];
   yield ["share.coordinator.state.topic.num.partitions", "1"];
   yield ["kontiki.fetch.idle.max.ms", "100"];
+  yield ["remote.log.storage.url", "/bucket"]; // simulated machines open the in-memory bucket for any URL
   for (const kind of ["consumer", "share", "streams"]) yield [`group.${kind}.assignment.interval.ms`, "0"];
   yield ["group.streams.initial.rebalance.delay.ms", "0"];
   if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];

@@ -9,6 +9,7 @@ import type { PartitionContent } from "./recorded-traffic-types.js";
 import { partitionsOf } from "./wait-until-stable.js";
 import { isBrokersTopic } from "./node-settings.js";
 import type { Nodes } from "./simulated-node-set.js";
+import { remoteBlocks } from "./tiered-topics.js";
 import { alternatives } from "./validate-cluster-options.js";
 
 const FETCH_BYTES = 16 * 1024 * 1024;
@@ -67,15 +68,25 @@ export function readAll(nodes: Nodes): Promise<readonly PartitionContent[]> {
 async function readLed(nodes: Nodes, what: string, partitions: readonly PartitionImage[]) {
   const leaders = () => partitions.flatMap((one) => leaderOf(nodes, one) ?? []);
   await nodes.until(() => leaders().every(({ replica }) => replica.highWatermark === replica.log.end), CATCH_UP_MS);
-  return nodes.await(what, Promise.all(leaders().map((leader) => read(what, leader))));
+  return nodes.await(what, Promise.all(leaders().map((leader) => read(nodes, what, leader))));
 }
 
-async function read(what: string, leader: Leader): Promise<PartitionContent> {
+async function read(nodes: Nodes, what: string, leader: Leader): Promise<PartitionContent> {
   const { topic, topicId, partition, epoch: leaderEpoch, highWatermark: end, lastStable, log } = leader.replica;
-  const { start } = log;
+  const start = log.visibleStart;
   const batches: Uint8Array[] = [];
   const aborted = new Map<number, PartitionContent["aborted"][number]>();
   for (let next: number = start; next < end;) {
+    if (leader.replica.tier !== null && next < log.start) {
+      const [from, to] = [next, Math.min(log.start, end)];
+      for (const block of remoteBlocks(nodes, leader.replica, from, to)) {
+        for (const one of block.aborted) if (one.lastOffset >= from) aborted.set(one.firstOffset, one);
+        for (const batch of batchesIn(block.batches))
+          if (lastOffsetAt(batch) >= from && lastOffsetAt(batch) < to) batches.push(batch);
+      }
+      next = to;
+      continue;
+    }
     const found = await fetch(what, leader, next, next < lastStable ? "read-committed" : "read-uncommitted");
     for (const one of found.aborted) aborted.set(one.firstOffset, one);
     const last = found.batches.at(-1);
@@ -102,8 +113,8 @@ async function fetch(what: string, { broker, replica }: Leader, offset: number, 
   const bytes = Buffer.concat(found?.records?.parts ?? []);
   release();
   if (found?.error !== "NONE") throw new Error(`${what}: partition ${replica.partition}: ${found?.error}`);
-  const batches = splitBatches(bytes).spans.map(({ position, bytes: size }) =>
-    bytes.subarray(position, position + size),
-  );
-  return { batches, aborted: found.aborted ?? [] };
+  return { batches: batchesIn(bytes), aborted: found.aborted ?? [] };
 }
+
+const batchesIn = (bytes: Uint8Array) =>
+  splitBatches(bytes).spans.map(({ position, bytes: size }) => bytes.subarray(position, position + size));

@@ -125,7 +125,9 @@ function groupOf(
 function lagOf(nodes: Nodes, topic: string, index: number, offset: number | null): number | null {
   const partition = nodes.image.topic(topic)?.partition(index) ?? null;
   const replica = partition === null ? undefined : leaderOf(nodes, partition)?.replica;
-  return replica === undefined ? null : consumerLag(offset, { start: replica.log.start, end: replica.highWatermark });
+  return replica === undefined
+    ? null
+    : consumerLag(offset, { start: replica.log.visibleStart, end: replica.highWatermark });
 }
 
 interface AssignedMember {

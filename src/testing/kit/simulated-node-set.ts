@@ -9,6 +9,7 @@ import { SYSTEM_RANDOM } from "../../platform/host/random.js";
 import { reservePort } from "../../platform/host/network/reserved-port.js";
 import { ClusterImage } from "../../controller/metadata/image-implementation.js";
 import type { Replica } from "../../broker/replication/replica.js";
+import { SimBucket } from "../sim-host/bucket.js";
 import { Fabric } from "../sim-host/network-fabric.js";
 import { fieldsText, type LogSink } from "../sim-host/logger.js";
 import { Machine, type MachineHalt } from "../sim-host/machine.js";
@@ -46,6 +47,7 @@ export class Nodes {
   restoredEnds: ReadonlyMap<string, number> = new Map();
   readonly #real = new HostLifetime(({ reason, cause }) => this.#fail("the test cluster", reason, cause));
   readonly #fabric: Fabric;
+  readonly #around: { bucket: SimBucket };
   readonly #cut = new Set<TestNode>();
   /** Aborts the pending `until` after a failure, which may have stopped the runner. */
   #abandon: (isDone: boolean) => void = nothing;
@@ -64,7 +66,8 @@ export class Nodes {
       scheduler.replan((event) => (event.thread?.ended === true ? null : event));
       this.#fail(`node ${machine.slice(1)}`, reason, cause);
     };
-    const around = { scheduler, fabric: this.#fabric, onEffect: nothing, onHalt };
+    const around = { scheduler, fabric: this.#fabric, onEffect: nothing, onHalt, bucket: this.#newBucket() };
+    this.#around = around;
     const hardware = {
       disk: { names: "journal", capacityBytes: DISK_BYTES, syncMs: 1 },
       wall: this.clock.wallMs,
@@ -98,9 +101,26 @@ export class Nodes {
       machine.crash();
       machine.disk.wipe();
     }
+    this.bucket.objects.clear();
     this.#real.halt("closed");
     this.wire.forget();
     await new HostClock(new HostLifetime(nothing)).yield(); // the ports are released after this event loop iteration
+  }
+
+  get bucket(): SimBucket {
+    return this.#around.bucket;
+  }
+
+  /** Gives the nodes a new bucket at their next start, because the requests of a crashed node still take effect. */
+  replaceBucket(objects: ReadonlyMap<string, Uint8Array>): void {
+    this.#around.bucket = this.#newBucket();
+    for (const [key, bytes] of objects) this.bucket.objects.set(key, bytes);
+  }
+
+  #newBucket(): SimBucket {
+    const bucket = new SimBucket(this.runner.scheduler, SeededRandom.from("bucket"));
+    bucket.latencyMs *= AT_ONCE.slowness;
+    return bucket;
   }
 
   // ---- network partitions

@@ -24,6 +24,7 @@ import type { TestRegistry } from "./schema-registry.js";
 import { createTopics, setUp } from "./bootstrap-cluster.js";
 import { type ClusterCopy, copyCluster, restoreCluster } from "./cluster-snapshot-restore.js";
 import { testBroker } from "./broker-failure-controls.js";
+import { failBucket, offload } from "./tiered-topics.js";
 import type { Snapshot, TestCluster, TestClusterOptions } from "./types.js";
 
 export async function startTestCluster(given: TestClusterOptions): Promise<TestCluster> {
@@ -135,6 +136,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
     heal: () =>
       inTurn("heal", async () => {
         unstruck.push(...nodes.wire.clearFaults());
+        nodes.bucket.heal();
         for (const node of nodes.all) {
           nodes.reconnect(node);
           node.freeze(false);
@@ -142,6 +144,13 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
         }
         await settle(nodes);
       }),
+
+    offload: (topic) => inTurn("offload", (what) => offload(nodes, what, topicNamed(nodes, what, topic).name)),
+    failBucket: (fault) => inTurn("failBucket", (what) => failBucket(nodes, what, fault)),
+    bucketObjects: () =>
+      inTurn("bucketObjects", () =>
+        nodes.bucket.keys().map((key) => ({ key, bytes: nodes.bucket.objects.get(key)?.length ?? 0 })),
+      ),
 
     now: () => (checkOpen("now"), nodes.clock.wallMs()),
     advance: (duration) =>

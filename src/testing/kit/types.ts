@@ -105,6 +105,19 @@ export interface ActiveFault {
   clear(): void;
 }
 
+/** A failure of all requests from the brokers to the bucket of tiered storage. */
+export interface BucketFault {
+  /** Requests fail as unavailable, are denied, or hang until the fault is removed, for at most 30 seconds each. */
+  readonly outage?: "fail" | "deny" | "hang";
+  /** Added to the latency of each request. */
+  readonly delay?: Duration;
+}
+
+export interface BucketObject {
+  key: string;
+  bytes: number;
+}
+
 /** An entry of the request history, in the format of `kontiki simulate --history`. */
 export interface HistoryEntry {
   /** The operation, such as `write`, `poll`, `commit` or `transaction`. */
@@ -137,15 +150,22 @@ export interface TestCluster {
   moveLeader(topic: string, partition: number, to?: number): Promise<void>;
   /** Moves a group or transaction coordinator to broker `to`, or by default to any other running broker. */
   moveCoordinator(of: string | { readonly transactionalId: string }, to?: number): Promise<void>;
-  /** Removes all request, broker and network faults. */
+  /** Removes all request, broker, network and bucket faults. */
   heal(): Promise<void>;
+
+  /** Uploads all records of a tiered topic and deletes their local copies, so that clients read from the bucket. */
+  offload(topic: string): Promise<void>;
+  /** Sets the fault of the in-memory bucket, replacing the previous one. `{}` removes it. */
+  failBucket(fault: BucketFault): Promise<void>;
+  /** Lists the objects in the in-memory bucket, sorted by key. */
+  bucketObjects(): Promise<BucketObject[]>;
 
   /** Returns the brokers' current time, in Unix milliseconds. */
   now(): number;
   /** Advances the brokers' clock, and resolves after all due timers have run. Client timers are not affected. */
   advance(duration: Duration): Promise<void>;
 
-  /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings, schemas and the clock. */
+  /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings, schemas, the bucket and the clock. */
   snapshot(): Promise<Snapshot>;
   /** Restores a snapshot and removes all faults. Connected clients experience a restart of all brokers. */
   restore(snapshot: Snapshot): Promise<void>;

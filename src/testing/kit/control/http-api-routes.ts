@@ -2,7 +2,7 @@
  * Maps every test cluster method to an HTTP route. A new method in types.ts does not compile until it has a route here.
  */
 import { checkWhole } from "../validate-cluster-options.js";
-import type { ActiveFault, Duration, Fault, RecordsOptions, TestBroker, TestCluster } from "../types.js";
+import type { ActiveFault, BucketFault, Duration, Fault, RecordsOptions, TestBroker, TestCluster } from "../types.js";
 import type { Session } from "./fault-and-snapshot-registry.js";
 
 export interface Route {
@@ -168,7 +168,25 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
       return cluster.moveCoordinator(group ?? { transactionalId }, to);
     },
   ),
-  heal: ofCluster("POST /heal", [], "removes all request, broker and network faults", (cluster) => cluster.heal()),
+  heal: ofCluster("POST /heal", [], "removes all request, broker, network and bucket faults", (cluster) =>
+    cluster.heal(),
+  ),
+
+  offload: ofCluster(
+    "POST /topics/{topic}/offload",
+    [],
+    "moves all records of a tiered topic to the bucket",
+    (cluster, _, topic) => cluster.offload(topic),
+  ),
+  failBucket: ofCluster(
+    "POST /bucket/fault",
+    ["outage", "delay"],
+    "sets the bucket's fault; an empty body removes it",
+    (cluster, fault: BucketFault) => cluster.failBucket(fault),
+  ),
+  bucketObjects: ofCluster("GET /bucket/objects", [], "keys and sizes of the objects in the bucket", (cluster) =>
+    cluster.bucketObjects(),
+  ),
 
   now: ofCluster("GET /now", [], "the brokers' current time, in milliseconds since the Unix epoch", ({ now }) => ({
     now: now(),
