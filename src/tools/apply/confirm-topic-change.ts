@@ -10,7 +10,7 @@ import { nullOnError, isRejectedWith, UserError } from "../../client/cluster/err
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
-import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/topics-risking-data-loss.js";
+import { changesDefaultRetention, RETENTION, risksOf, TIERING } from "../cluster-file/topics-risking-data-loss.js";
 import type { Change } from "../cluster-file/plan-cluster-changes.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../common/topic-deletion-record-counts.js";
@@ -162,7 +162,7 @@ type Settings = readonly SettingChange[];
  */
 async function lossesBy(cluster: ClusterClient, name: string, settings: Settings) {
   const config = settings
-    .filter(([key]) => RETENTION.some((one) => one === key))
+    .filter(([key]) => key === TIERING || RETENTION.some((one) => one === key))
     .map(([key, value]) => ({ line: 1, name: key, value }));
   if (config.length === 0) return { records: [], schemas: null };
   const nothingElse = { users: false, acls: false, quotas: false, settings: false };

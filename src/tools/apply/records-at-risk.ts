@@ -39,6 +39,8 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
   const starts = await listOffsetsAtLeaders(cluster, partitions, "earliest");
   const ends = await listOffsetsAtLeaders(cluster, partitions, "latest");
   const firstKept = await listOffsetsAtLeaders(cluster, aged, (topic) => keptSince.get(topic) ?? 0);
+  const untiered = risks.flatMap(({ topic, loses }) => (loses.kind === "remote" ? (byTopic.get(topic) ?? []) : []));
+  const lastTiered = await listOffsetsAtLeaders(cluster, untiered, "latest-tiered");
   const sizes = risks.some(({ loses }) => loses.kind === "beyond")
     ? await sizesOf(cluster, partitions)
     : new Map<string, number>();
@@ -62,6 +64,12 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
         const largest = keys.reduce((max, key) => Math.max(max, at(sizes, key)), 0);
         if (Number.isNaN(largest)) return unknown();
         return largest <= loses.bytes ? [] : loss(`deletes records: a partition holds ${sizeText(largest)}`);
+      }
+      case "remote": {
+        // The leader may still have uploaded records on its disk, but other replicas need not.
+        const uploaded = below((key) => Math.max(at(starts, key), at(lastTiered, key) + 1));
+        if (Number.isNaN(uploaded)) return unknown();
+        return uploaded === 0 ? [] : loss(`deletes the records in the bucket: up to ${thousands(uploaded)}`);
       }
       case "superseded":
         return loss(`keeps only the last record of each key; the topic holds up to ${thousands(held)}`);

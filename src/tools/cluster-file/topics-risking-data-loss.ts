@@ -10,6 +10,9 @@ import { amountText } from "../../platform/format/setting-values-with-units.js";
 /** Topic-level names. The corresponding broker defaults have the prefix `log.`. */
 export const RETENTION = ["cleanup.policy", "retention.ms", "retention.bytes"] as const;
 
+/** Disabling this deletes the records that are only in the bucket. It has no broker default. */
+export const TIERING = "remote.storage.enable";
+
 export interface Risk {
   readonly topic: string;
   readonly line: number;
@@ -18,6 +21,7 @@ export interface Risk {
   readonly loses:
     | { readonly kind: "older"; readonly ms: number }
     | { readonly kind: "beyond"; readonly bytes: number }
+    | { readonly kind: "remote" }
     /** Compaction removes all but the last record of each key. */
     | { readonly kind: "superseded" }
     /** A setting is reset to a default whose value is unknown, because not all brokers report it. */
@@ -72,8 +76,10 @@ function topicRisks(
       ? []
       : [{ line: by.line, cause: `${by.name}: ${amountText(by.name, by.value ?? "default")}`, loses }];
 
+  const disabling = own.find(({ name, value }) => name === TIERING && value?.trim().toLowerCase() !== "true");
+  const remote = config.get(TIERING)?.value === "true" ? risk(disabling, { kind: "remote" }) : [];
   const policy = transition("cleanup.policy");
-  if (policy.after === null) return risk(policy.by, { kind: "unknown" });
+  if (policy.after === null) return [...remote, ...risk(policy.by, { kind: "unknown" })];
   const [before, after] = [listOf(policy.before), listOf(policy.after)];
   const limit = (key: "retention.ms" | "retention.bytes", loses: (limit: number) => Risk["loses"]) => {
     const one = transition(key);
@@ -84,8 +90,9 @@ function topicRisks(
   };
   const compaction =
     after.includes("compact") && !before.includes("compact") ? risk(policy.by, { kind: "superseded" }) : [];
-  if (!after.includes("delete")) return compaction;
+  if (!after.includes("delete")) return [...remote, ...compaction];
   return [
+    ...remote,
     ...compaction,
     ...limit("retention.ms", (ms) => ({ kind: "older", ms })),
     ...limit("retention.bytes", (bytes) => ({ kind: "beyond", bytes })),
