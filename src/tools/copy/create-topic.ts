@@ -1,10 +1,17 @@
 /** Creates a topic in the target, after the target has checked its settings, or adds partitions to one. */
 import { counted } from "../../platform/base/plurals.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
+import { canTier } from "../backup/restore/topic-admin-requests.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/fetch-broker-configs.js";
-import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./target-topic-settings.js";
+import {
+  ABOUT_RECORDS,
+  ABOUT_TIERING,
+  enablesTiering,
+  settingsFor,
+  type SourceSetting,
+} from "./target-topic-settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";
@@ -33,7 +40,8 @@ export async function shapeTopic(
   const usual = await ask(target, { ...topic, replicas: given ?? -1, settings: [] }, "validate");
   if (usual === null) return null;
   const defaults = usual.configs;
-  const { kept, leftOut, raised } = settingsFor(topic.settings, defaults);
+  const isTiered = topic.settings.some(enablesTiering) && (await canTier(target, name));
+  const { kept, leftOut, raised } = settingsFor(topic.settings, defaults, isTiered);
   const replicas = given ?? Math.max(usual.replicas, Math.min(topic.replicas, target.brokers.length));
   const { settings, rejected } = await accepted(target, { ...topic, replicas, settings: kept });
   if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
@@ -81,7 +89,9 @@ async function accepted(target: ClusterClient, topic: NewTopic) {
     );
   if ((await tryWith(topic.settings)) === null) return { settings: topic.settings, rejected: [] };
   const [settings, rejected]: [SourceSetting[], SourceSetting[]] = [[], []];
-  for (const one of topic.settings) {
+  // The settings of tiered storage are validated against the retention, so they come last.
+  const rank = ({ name }: SourceSetting) => Number(ABOUT_TIERING.test(name));
+  for (const one of topic.settings.toSorted((a, b) => rank(a) - rank(b))) {
     const rejection = await tryWith([...settings, one]);
     if (rejection !== null && ABOUT_RECORDS.includes(one.name)) {
       const command = target.aim(commandOn("topics create", topic.name, `--partitions ${topic.partitions}`));

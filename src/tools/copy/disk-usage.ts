@@ -20,7 +20,13 @@ import { hasFailed } from "../../client/admin/results.js";
 
 /** Selects a dedicated connection, because responses are ordered and appends wait for replication. */
 const LANE = -1;
-const ABOUT_PRESSURE: readonly string[] = [UNDER_PRESSURE, "cleanup.policy", "retention.ms", "retention.bytes"];
+const ABOUT_PRESSURE: readonly string[] = [
+  UNDER_PRESSURE,
+  "cleanup.policy",
+  "retention.ms",
+  "retention.bytes",
+  "remote.storage.enable",
+];
 
 export const isOfCoordinator = (topic: string) =>
   /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic);

@@ -7,7 +7,7 @@ import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { Settings } from "../cluster/fetch-broker-configs.js";
-import { isDeletedEarly } from "../disks/copy-restore-space-check.js";
+import { isDeletedEarly, isUploaded } from "../disks/copy-restore-space-check.js";
 import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/schema-id-warnings.js";
 import { originOf } from "./convert-fetched-batches.js";
 import { createTopic, shapeTopic } from "./create-topic.js";
@@ -34,6 +34,7 @@ export interface TopicPlan {
   readonly settings: readonly SourceSetting[] | null;
   /** Whether the target deletes the topic's records under disk pressure. */
   readonly isAtRisk: boolean;
+  readonly isUploaded: boolean;
   readonly sourceRetention: Retention;
   /** The target's limits, where they are below the source's; else Infinity. */
   readonly shorterRetention: Retention;
@@ -237,6 +238,7 @@ function keeping(settings: readonly SourceSetting[], target: Settings) {
   const compacts = (values: Settings) => values.get("cleanup.policy")?.includes("compact") === true;
   return {
     isAtRisk: isDeletedEarly(target),
+    isUploaded: isUploaded(target),
     sourceRetention: retentionOf(source),
     shorterRetention: shorterRetention(source, target),
     isCompactedOnlyThere: compacts(target) && !compacts(source),

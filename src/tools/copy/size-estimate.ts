@@ -65,6 +65,7 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
         bytes: bytesLeft({ start, end, bytes }, targetEnd),
         replicas: of.replicas,
         isAtRisk: of.isAtRisk,
+        isUploaded: of.isUploaded,
       };
     });
     return { incoming: [...sizes.values()].includes(null) ? null : incoming, behind };

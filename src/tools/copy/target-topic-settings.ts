@@ -19,8 +19,9 @@ export const ABOUT_RECORDS: readonly string[] = [
   "retention.bytes",
   "retention.ms",
 ];
-/** Settings that refer to the source's brokers or tiered storage. */
-const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.|^local\.retention\./;
+/** Settings that refer to the source's brokers, or to the retirement of its bucket. */
+const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.log\./;
+export const ABOUT_TIERING = /^remote\.|^local\.retention\./;
 const SUBJECT_STRATEGY = /^(confluent\.(?:key|value)\.)subject\.name\.strategy$/;
 
 /** Minimum values. Kafka before 4.0 and other implementations accept lower values, with nearly the same effect. */
@@ -35,15 +36,26 @@ export const MIN_VALUES: ReadonlyMap<string, number> = new Map([
 
 type Values = ReadonlyMap<string, string | null>;
 
-/** @param defaults all settings of a new topic in the target */
-export function settingsFor(source: readonly SourceSetting[], defaults: Values) {
+export const enablesTiering = ({ name, value }: SourceSetting): boolean =>
+  name === "remote.storage.enable" && value === "true";
+
+/**
+ * @param defaults all settings of a new topic in the target
+ * @param canTier whether the target accepts tiered topics
+ */
+export function settingsFor(source: readonly SourceSetting[], defaults: Values, canTier = false) {
+  const isTiered = canTier && source.some(enablesTiering);
   const wanted = new Set([...source.filter((one) => one.isOwn), ...differences(source, defaults)]);
   // Schema validation with a subject name strategy that the target does not support would reject every record.
   const otherSubjects = source
     .filter(({ name, value }) => SUBJECT_STRATEGY.test(name) && value !== null && value !== defaults.get(name))
     .flatMap(({ name }) => [name, name.replace(SUBJECT_STRATEGY, "$1schema.validation")]);
   const isKept = ({ name, value }: SourceSetting) =>
-    value !== null && defaults.has(name) && !OF_THE_SOURCE.test(name) && !otherSubjects.includes(name);
+    value !== null &&
+    defaults.has(name) &&
+    !OF_THE_SOURCE.test(name) &&
+    (isTiered || !ABOUT_TIERING.test(name)) &&
+    !otherSubjects.includes(name);
   const raised = [...wanted].filter(isKept).flatMap((one) => {
     const min = MIN_VALUES.get(one.name) ?? -Infinity;
     return Number(one.value) < min ? { ...one, value: String(min), was: one.value } : [];

@@ -50,6 +50,8 @@ export interface Incoming extends TopicPartition {
   readonly replicas: number;
   /** Whether the topic will be subject to early deletion under disk pressure. See `isDeletedEarly`. */
   readonly isAtRisk: boolean;
+  /** Whether the records move on to a bucket, so that they need not fit on the disks. See `isUploaded`. */
+  readonly isUploaded?: boolean;
 }
 
 export type DiskSpaceResult =
@@ -63,12 +65,16 @@ export function isDeletedEarly(settings: Settings): boolean {
   const retentionMs = Number(settings.get("retention.ms") ?? -1);
   return (
     settings.get(UNDER_PRESSURE) === "delete" &&
+    settings.get("remote.storage.enable") !== "true" &&
     settings.get("cleanup.policy") === "delete" &&
     retentionMs >= 0 &&
     retentionMs < FOR_EVER_MS &&
     Number(settings.get("retention.bytes") ?? -1) < 0
   );
 }
+
+export const isUploaded = (settings: Settings): boolean =>
+  settings.get("remote.storage.enable") === "true" && settings.get("remote.log.copy.disable") !== "true";
 
 /** Returns the bytes that may still be written to the disk. Negative if the disk is over its limit. */
 export function usableBytesOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
@@ -87,7 +93,7 @@ export function checkDiskSpace(
   replaced: readonly string[] = [],
   aim = unchangedCommand,
 ): DiskSpaceResult {
-  const wanted = incoming.filter(({ bytes }) => bytes > 0);
+  const wanted = incoming.filter((one) => one.bytes > 0 && one.isUploaded !== true);
   if (wanted.length === 0) return { is: "enough" };
   if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
   const disks = survey.disks.map((disk) => without(disk, new Set(replaced)));

@@ -34,8 +34,15 @@ export async function requireDiskSpace(
   const check = (isAtRisk: (topic: TopicSpec) => boolean) => {
     const incoming = topics.flatMap((topic) =>
       topic.cuts.map((cut): Incoming => {
+        const { isUploaded } = topic.settings;
         const where = { topic: topic.name, partition: cut.log.partition };
-        return { ...where, bytes: bytesToRestore(cut), replicas: topic.replicas, isAtRisk: isAtRisk(topic) };
+        return {
+          ...where,
+          bytes: bytesToRestore(cut),
+          replicas: topic.replicas,
+          isAtRisk: isAtRisk(topic),
+          isUploaded,
+        };
       }),
     );
     return checkTargetDiskSpace(side, incoming, replaced, aimAt(options.places));

@@ -1,8 +1,14 @@
 /** Computes a topic's settings during and after its restore. Performs no I/O. */
 import { RESTORE_MARKER } from "../../cluster/detect-unfinished-restore.js";
 import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
-import { retentionOf, settingsFor } from "../../copy/target-topic-settings.js";
-import { isDeletedEarly } from "../../disks/copy-restore-space-check.js";
+import {
+  ABOUT_TIERING,
+  enablesTiering,
+  retentionOf,
+  settingsFor,
+  type SourceSetting,
+} from "../../copy/target-topic-settings.js";
+import { isDeletedEarly, isUploaded } from "../../disks/copy-restore-space-check.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
@@ -21,6 +27,7 @@ export interface TopicSettings {
   readonly after: Values;
   /** Whether the final settings let retention delete records early under disk pressure. */
   readonly isDeletedEarly: boolean;
+  readonly isUploaded: boolean;
   /** Whether the topic's retention stays disabled, because a standby deletes only what the source has deleted. */
   readonly isRetentionOff: boolean;
   readonly leftOut: readonly string[];
@@ -32,7 +39,7 @@ export interface TopicSettings {
 
 /**
  * @param target.defaults the effective settings of a new topic in the target
- * @param existing the names of the existing topic's overrides
+ * @param existing the existing topic's overrides
  */
 export function settingsOf(
   topic: StoredTopic,
@@ -42,11 +49,14 @@ export function settingsOf(
     readonly nowMs: number;
     readonly sameRetention: boolean;
     readonly isStandby: boolean;
+    readonly canTier: boolean;
   },
-  existing: readonly string[],
+  existing: readonly SourceSetting[],
 ): TopicSettings {
-  const { kept, leftOut } = settingsFor(topic.settings, target.defaults);
-  const own = new Map(kept.map(({ name, value }) => [name, value]));
+  const { kept, leftOut } = settingsFor(topic.settings, target.defaults, target.canTier);
+  // Disabling tiered storage would delete records, and the topic may have been tiered to make the backup fit.
+  const tiering = existing.some(enablesTiering) ? existing.filter(({ name }) => ABOUT_TIERING.test(name)) : [];
+  const own = new Map([...tiering, ...kept].map(({ name, value }) => [name, value]));
   // The backup may have been made during a restore.
   if (own.get(RESTORE_MARKER.name) === RESTORE_MARKER.value) own.delete(RESTORE_MARKER.name);
   const inForce = new Map([...target.defaults, ...own]);
@@ -88,13 +98,14 @@ export function settingsOf(
     if (!target.sameRetention) after.set(name, String(Math.ceil(needed / step) * step));
     return [{ name, was: String(limit), why }];
   });
-  const removed = existing.filter((name) => !own.has(name));
+  const removed = existing.map(({ name }) => name).filter((name) => !own.has(name));
   const during = new Map([...removed.map((name) => [name, null] as const), ...own, ...lifted]);
   return {
     during,
     after,
     isRetentionOff,
     isDeletedEarly: isDeletedEarly(inForce),
+    isUploaded: isUploaded(inForce),
     // The temporary overrides in `lifted` may be left over from an earlier run.
     removed: cuts.some(({ tail }) => (tail?.end ?? 0) > 0) ? removed.filter((name) => !lifted.has(name)) : removed,
     leftOut: leftOut.map(({ name }) => name),

@@ -2,6 +2,7 @@
 import { toHex } from "../../../platform/base/bytes.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
+import { isRejectedWith } from "../../../client/cluster/errors.js";
 import { errorOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createPartitions, createTopics, deleteTopics } from "../../../client/admin/topics.js";
 import { incrementalAlterConfigs } from "../../../client/admin/configs.js";
@@ -29,6 +30,22 @@ function create(side: ClusterClient, { name, partitions, replicas, settings }: N
 /** Validates the topic's creation. If the topic already exists, a similar name is validated instead. */
 export async function checkTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, true)) === null) await create(side, { ...topic, name: like(side, topic.name) }, true);
+}
+
+/** Whether the cluster accepts tiered topics. @param name a topic name that this user may create */
+export function canTier(side: ClusterClient, name: string): Promise<boolean> {
+  const settings = new Map(
+    Object.entries({
+      "remote.storage.enable": "true",
+      "cleanup.policy": "delete",
+      "retention.ms": "-1",
+      "retention.bytes": "-1",
+    }),
+  );
+  return checkTopic(side, { name, partitions: 1, replicas: 1, settings }).then(
+    () => true,
+    (error: Error) => (isRejectedWith(error, "INVALID_CONFIG") ? false : Promise.reject(error)),
+  );
 }
 
 const like = (side: ClusterClient, name: string) => `${name.slice(0, 240)}-${toHex(side.reach.random.bytes(4))}`;

@@ -3,12 +3,13 @@ import { counted } from "../../../platform/base/plurals.js";
 import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { someNames } from "../../../platform/format/lists.js";
+import { enablesTiering } from "../../copy/target-topic-settings.js";
 import { topicSettings } from "../read-cluster-metadata.js";
 import { alterTopic, restoreAgain } from "./suggested-commands.js";
 import type { Placed, TopicPlan } from "./types.js";
 import type { Plan } from "./plan-restore.js";
 import { settingsOf, type TopicSettings } from "./restored-topic-settings.js";
-import { addPartitions, checkTopic, defaultsOf } from "./topic-admin-requests.js";
+import { addPartitions, canTier, checkTopic, defaultsOf } from "./topic-admin-requests.js";
 
 export type TopicSpec = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
 
@@ -30,7 +31,7 @@ export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: P
   if (first === undefined) return { topics: [], notes };
   const filled = plan.topics.filter((one) => !isNew(one));
   const existing = filled.length === 0 ? null : await topicSettings(side, filled);
-  const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
+  const ownOf = (topic: string) => existing?.get(topic)?.filter(({ isOwn }) => isOwn) ?? [];
   const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never applies it
   const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
   const target = {
@@ -38,6 +39,8 @@ export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: P
     nowMs: side.clock.wallMs(),
     sameRetention: options.sameRetention === true,
     isStandby: options.standby === true,
+    canTier:
+      plan.topics.some(({ stored }) => stored.settings.some(enablesTiering)) && (await canTier(side, first.name)),
   };
   const shaped: readonly TopicSpec[] = plan.topics.map((topic) => ({
     ...topic,
