@@ -78,6 +78,14 @@ describe("the calls", () => {
     expect([...manual.matchAll(/^\| `((?:GET|POST|DELETE) \S+)`/gm)].map(([, line]) => line)).toEqual(lines);
   });
 
+  test("the bucket can be filled, listed and failed", async () => {
+    await kafka.createTopics({ events: { config: { "remote.storage.enable": true } } });
+    await kafka.offload("events");
+    expect(await kafka.bucketObjects()).not.toEqual([]);
+    await expect(kafka.failBucket({ delay: "soon" })).rejects.toThrow("is not a duration");
+    await kafka.failBucket({});
+  });
+
   test("a fault strikes a client, and is counted", async () => {
     const fault = await kafka.fail({ ...REFUSED, times: 2 });
     expect(await fault.struck()).toBe(0);
