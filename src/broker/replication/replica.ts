@@ -57,6 +57,8 @@ export interface ReplicaInspection {
   /** The partition epoch, which increases with each ISR change. -1 unless this replica is the leader. */
   readonly partitionEpoch: number;
   readonly start: number;
+  /** The first offset on this disk, if the partition is tiered. */
+  readonly localStart?: number | undefined;
   readonly highWatermark: number;
   readonly durableEnd: number;
   readonly end: number;
@@ -354,7 +356,8 @@ export class Replica {
       role: role.name,
       epoch,
       partitionEpoch,
-      start: log.start,
+      start: log.visibleStart,
+      localStart: this.tier === null ? undefined : log.start,
       highWatermark,
       durableEnd: log.durableEnd,
       end: log.end,

@@ -106,6 +106,8 @@ class Running {
   ) {
     const sim = new Simulation({ seed: plan.seed, text: options.text ?? false });
     this.#sim = sim;
+    sim.bucket.latencyMs = plan.bucket?.latencyMs ?? sim.bucket.latencyMs;
+    sim.bucket.pageSize = plan.bucket?.pageSize ?? sim.bucket.pageSize;
     for (let id = 1; id <= plan.nodes; id++) sim.machine(`n${id}`, machineOptions(plan, id));
     if (plan.coordination === "zookeeper")
       for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
@@ -244,6 +246,8 @@ class Running {
     this.#sim.at(this.#sim.nowMs, () => workload.close());
     await this.#runUntil(this.#sim.nowMs + SERVERS_SETTLE_MS);
     if (this.#isOver()) return;
+    for (const { eventually } of this.#checkers)
+      if (eventually !== undefined) await this.#until(eventually.rule, eventually.withinMs, eventually.lacks);
     await this.#until("back-at-rest", REST_MAX_MS, () => leakIn(this.#cluster, "others"));
     await this.#until("back-at-rest", REMOVALS_MAX_MS, () => leakIn(this.#cluster, "removals"));
     await this.#until("back-at-rest", CONNECTIONS_MAX_MS, () => leakIn(this.#cluster, "connections"));

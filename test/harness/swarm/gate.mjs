@@ -35,6 +35,7 @@ export async function playGate(players, report, { only, keep, known }) {
   const groups = {
     "narrow plans": fixedPlans("narrow"),
     "full plans": fixedPlans("full"),
+    "tiered plans": fixedPlans("tiered"),
     "regression plans": plansIn(REGRESSIONS),
   };
   await Promise.all([

@@ -7,20 +7,31 @@ export const ROOT = resolve(import.meta.dirname, "../../..");
 export const REGRESSIONS = join(ROOT, "test/testing/simulator/plans");
 export const KNOWN_FAILURES = join(ROOT, "test/testing/simulator/known-failures");
 /** How many fixed plans of each kind the gate plays. */
-export const FIXED = { narrow: 63, full: 15 };
+export const FIXED = { narrow: 63, full: 15, tiered: 4 };
 const ON_ZOOKEEPER_EVERY = 8;
 
 /** Loads a module of the built simulator. */
 export const simulator = (path) => createRequire(import.meta.url)(join(ROOT, "dist/testing/simulator", path));
-const { drawPlan } = simulator("plan/random-plan.js");
-const { drawNarrowPlan } = simulator("plan/narrow-fault-profiles.js");
+const { drawPlan, drawTiering } = simulator("plan/random-plan.js");
+const { drawNarrowPlan, NARROW_PROFILES, TIERED_PROFILES } = simulator("plan/narrow-fault-profiles.js");
 const { readPlan } = simulator("plan/read-saved-plan.js");
 
-/** @param kind "narrow" or "full" */
+/** @param kind "narrow", "full" or "tiered" */
 export function draw(kind, prefix, number) {
   const seed = `${prefix}${kind}-${number}`;
+  if (kind === "tiered") return { name: seed, plan: drawTiered(seed, number) };
   if (kind === "narrow") return { name: seed, plan: drawNarrowPlan(seed) };
   return { name: seed, plan: drawPlan(seed, number % ON_ZOOKEEPER_EVERY === 0 ? { coordination: "zookeeper" } : {}) };
+}
+
+/** Cycles through the tiered profiles, one of the other profiles, and a full plan. */
+function drawTiered(seed, number) {
+  const cycle = TIERED_PROFILES.length + 2;
+  if (number % cycle === 0) return drawPlan(seed, { tiered: true });
+  const profile = TIERED_PROFILES[(number % cycle) - 1];
+  if (profile !== undefined) return drawNarrowPlan(seed, profile);
+  const others = NARROW_PROFILES.filter((name) => !TIERED_PROFILES.includes(name));
+  return drawTiering(drawNarrowPlan(seed, others[Math.floor(number / cycle) % others.length]), true);
 }
 
 const fixedFile = (kind) => join(import.meta.dirname, "plans", `${kind}.jsonl`);

@@ -4,9 +4,16 @@ import { relative } from "node:path";
 import { simulator } from "./plans.mjs";
 
 const { listed, Tally } = simulator("seed-results-tally.js");
-const { DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, STALL_KINDS, SWARM_KINDS } =
+const { BUCKET_KINDS, DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, STALL_KINDS, SWARM_KINDS } =
   simulator("faults/injector-registry.js");
-export const KINDS = [...SWARM_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS];
+export const KINDS = [
+  ...SWARM_KINDS,
+  ...DISK_SPACE_KINDS,
+  ...LOG_DIR_KINDS,
+  ...STALL_KINDS,
+  ...DEGRADED_KINDS,
+  ...BUCKET_KINDS,
+];
 export const { POINTS } = simulator("coverage/rare-scenario-list.js");
 
 export const describe = ({ rule, atMs, text }) =>

@@ -9,7 +9,7 @@ import { playSoak } from "./soak.mjs";
 
 const USAGE = `usage: node test/harness/swarm/run.mjs MODE [--jobs N] [--keep DIRECTORY] [--verbose]
   --gate    [--only REGEX] [--known DIRECTORY]
-  --soak    [--only narrow|full] [--minutes 60] [--seeds N] [--salt TEXT] [--mutants all|N] [--shrink-seconds 600]
+  --soak    [--only narrow|full|tiered] [--minutes 60] [--seeds N] [--salt TEXT] [--mutants all|N] [--shrink-seconds 600]
   --extend  appends fixed plans, up to the numbers in plans.mjs`;
 
 const { values: flags } = parseArgs({

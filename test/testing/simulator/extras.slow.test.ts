@@ -23,10 +23,20 @@ test("extras add to a plan, and most seeds keep theirs", () => {
     expect(both.topics.slice(0, topics.length)).toEqual(topics);
     expect(both.clients.slice(0, clients.length).map(({ name }) => name)).toEqual(clients.map(({ name }) => name));
     expect(drawPlan(seed, { faults: ["kill"] })).toEqual(drawPlan(seed, { faults: ["kill"], extras: [] }));
-    if (JSON.stringify(drawPlan(seed)) === JSON.stringify(plain)) kept++;
+    if (JSON.stringify(drawPlan(seed, { tiered: false })) === JSON.stringify(plain)) kept++;
   }
   expect(kept).toBeGreaterThan(25);
   expect(kept).toBeLessThan(50);
+});
+
+test("about a third of the Raft plans are tiered, and the others are unchanged", () => {
+  const plans = Array.from({ length: 150 }, (_, i) => drawPlan(i));
+  const untiered = plans.filter(({ bucket }) => bucket === undefined);
+  expect(untiered.length).toBeGreaterThan(85);
+  expect(untiered.length).toBeLessThan(115);
+  for (const plan of untiered) expect(plan).toEqual(drawPlan(plan.seed, { tiered: false }));
+  expect(drawPlan(1, { coordination: "zookeeper", tiered: true }).bucket).toBeUndefined();
+  expect(drawPlan(1, { faults: ["bucket-down"] }).bucket).toBeDefined();
 });
 
 test("skewed clocks are almost 15 % apart for as long as there are faults", () => {

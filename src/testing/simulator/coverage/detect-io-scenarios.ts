@@ -4,11 +4,13 @@ import type { Probes } from "../probes/dispatch-io-to-probes.js";
 import type { Run } from "../run-types.js";
 import { watchMetadata } from "./detect-metadata-scenarios.js";
 import { watchQuorum } from "./detect-raft-scenarios.js";
+import { watchTiers } from "./detect-tier-scenarios.js";
 
 export function watchCoverage(run: Run, probes: Probes): void {
   watchQuorum(run, probes);
   watchMetadata(run, probes);
   watchPartitions(run, probes);
+  watchTiers(run, probes);
 }
 
 /** Detects partition coverage points in the logs on disk and in broker responses. */

@@ -54,6 +54,14 @@ export const POINTS = [
   "record delivered again by another leader",
   "dead letter written",
   "share state pruned",
+  // tiered storage
+  "records read from the bucket",
+  "follower restarted at the tier",
+  "leader restored from the bucket",
+  "tier commit fenced",
+  "orphan removed",
+  "expired segment removed from the bucket",
+  "segment of a deleted tier removed",
 ] as const;
 
 export type CoveragePoint = (typeof POINTS)[number];

@@ -1,4 +1,5 @@
 /** All kinds of faults, by their names in plans. */
+import { BUCKET_FAULTS } from "./bucket-faults.js";
 import * as degraded from "./degraded-broker-faults.js";
 import * as disks from "./disk-faults.js";
 import * as ensemble from "./zookeeper-faults.js";
@@ -59,6 +60,7 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["zookeeper-without-power", ensemble.withoutPower],
   ["zookeeper-isolated", ensemble.isolated],
   ["cut-from-zookeeper", links.ensembleCut],
+  ...Object.entries(BUCKET_FAULTS),
 ]);
 
 /** Only for clusters on ZooKeeper. */
@@ -74,6 +76,8 @@ export const LOG_DIR_KINDS: readonly string[] = ["folder-fails", "folder-lost", 
 export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
 /** Long-lasting faults, which only the focused plans of narrow-fault-profiles.ts include. */
 export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked"];
+/** Plans with these faults also get tiered topics. */
+export const BUCKET_KINDS: readonly string[] = Object.keys(BUCKET_FAULTS);
 /** Faults that fill or disable a volume, and do not affect the rest of the node. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set([
   "disk-full",
@@ -89,5 +93,6 @@ export const VOLUME_KINDS: ReadonlySet<string> = new Set([
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
     name !== "lying-disk" &&
+    !BUCKET_KINDS.includes(name) &&
     ![...ZOOKEEPER_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
 );

@@ -54,6 +54,7 @@ import { producerState, sequencesContiguous } from "./producers.js";
 import { slowDiskYields, unreachableLeaderYields } from "./degraded-brokers.js";
 import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";
 import { reportsExplained } from "./reported-disk-problems.js";
+import { noOrphans, tierReadable } from "./tiered-storage.js";
 import { shareLock, shareSettled } from "./share-groups.js";
 
 export const INVARIANTS: readonly Invariant[] = [
@@ -121,6 +122,9 @@ export const INVARIANTS: readonly Invariant[] = [
   slowDiskYields,
   unreachableLeaderYields,
   reportsExplained,
+  // tiered storage
+  tierReadable,
+  noOrphans,
   // memory
   memoryNotNegative,
 ];

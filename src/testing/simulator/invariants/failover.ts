@@ -4,6 +4,7 @@
  */
 import { partitionsOf } from "../find-active-controller.js";
 import { unhealthyReason } from "../cluster-health-checks.js";
+import { BUCKET_KINDS } from "../faults/injector-registry.js";
 import type { FaultPlan } from "../plan/plan-schema.js";
 import type { PartitionBatches } from "../probes/partition-batches.js";
 import type { Run } from "../run-types.js";
@@ -22,7 +23,8 @@ export class SingleFaults {
     private readonly run: Run,
     kind: string,
   ) {
-    const { faults, clients, phases, hardware = [] } = run.plan;
+    const { clients, phases, hardware = [] } = run.plan;
+    const faults = run.plan.faults.filter((fault) => !BUCKET_KINDS.includes(fault.kind)); // failover needs no bucket
     const endMs = ({ atMs, forMs }: FaultPlan) => atMs + forMs + AFTERMATH_MS;
     const isAlone = (fault: FaultPlan) =>
       (phases.coreMs === 0 || endMs(fault) < phases.faultsMs) &&

@@ -26,6 +26,8 @@ export interface Checker {
   scan?(): void;
   /** Called at the end of a phase, before its faults end. */
   atEnd?(phase: Phase): void;
+  /** Once all faults have ended and the clients have exited, `lacks` must return null within this time. */
+  readonly eventually?: { readonly rule: string; readonly withinMs: number; readonly lacks: () => string | null };
 }
 
 /** Defers checks until the current simulation event has finished and the probes have read the nodes' state. */

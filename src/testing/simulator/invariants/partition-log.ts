@@ -134,7 +134,7 @@ export const lineage: Invariant = {
 export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",
   source: "KIP-101; KIP-279; KIP-595",
-  says: "No replica truncates a committed batch.",
+  says: "No replica truncates a committed batch, unless the batch is in tiered storage and the replica is out of sync.",
   watch(run, { logs, metadata, failedSyncs }, violate) {
     /**
      * Whether the truncation is merely late: a leader that lacked the batch caused it, and the next leader committed
@@ -153,9 +153,10 @@ export const noTruncationBelowHw: Invariant = {
     logs.onCut.on(({ replica, facts: gone }) => {
       const { facts, node } = replica;
       if (facts.unclean || facts.nonDurable || run.isCorrupt(node) || failedSyncs.mayLack(node)) return;
+      const isr: readonly number[] = metadata.image.topicById(facts.topicId)?.partition(facts.partition)?.isr ?? [];
       const lost = gone.find(
         (fact) =>
-          fact.base >= facts.start &&
+          fact.base >= Math.max(facts.start, isr.includes(node) ? 0 : facts.tierEnd) &&
           !(facts.compacted && fact.base >= replica.unsyncedFrom) &&
           fact.last < facts.committedEnd &&
           facts.committed[facts.committedFrom(fact.base)] === fact,

@@ -69,7 +69,10 @@ export const producerState: Invariant = {
       judged.add(file);
       // The checksum does not cover the version, so a bit may have flipped there. The node also ignores such a file.
       if (prefixOf(bytes) !== VERSION) return;
-      if (replica.start > 0) return; // the snapshot may include producers whose batches were deleted
+      const { facts, start } = replica;
+      const isInTier =
+        facts.start === 0 && start <= Math.min(offset, facts.tierEnd) && !facts.unclean && !facts.nonDurable;
+      if (start > 0 && !isInTier) return; // the snapshot may include producers whose batches were deleted
       const { producerEntries } = decodeVersioned(ProducerSnapshot, bytes, "refuse");
       const kept = new Map(
         producerEntries.map(({ producerId, epoch, lastSequence: last }) => [Number(producerId), { epoch, last }]),
@@ -81,7 +84,7 @@ export const producerState: Invariant = {
       /** Producers whose last batch was emptied by compaction, either before or after the snapshot was taken. */
       const inDoubt = new Set<number>();
       let next = 0;
-      for (const fact of replica.from(0, offset)) {
+      for (const fact of [...facts.committed.slice(0, facts.committedFrom(start)), ...replica.from(0, offset)]) {
         if (fact.base !== next) return; // a power loss has left a gap, and the node has not recovered yet
         next = fact.last + 1;
         if (fact.producerId < 0) continue;

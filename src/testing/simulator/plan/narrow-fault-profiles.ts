@@ -6,7 +6,8 @@ import { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
 import { logUniform } from "../faults/injector-interface.js";
 import { drawSettings, drawTopicConfigs } from "./random-settings.js";
-import { drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
+import { drawTiering, drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
+import { ACCOUNTS, drawPace } from "./random-transactions.js";
 import type { ClientPlan, FaultPlan, Plan } from "./plan-schema.js";
 
 const IDS: readonly number[] = [1, 2, 3];
@@ -169,13 +170,51 @@ const PROFILES = {
         .map((id, i) => fault("suspend", READY_MS + 8_000 * i, 3_000 + seeded.below(3_000), [id])),
     };
   },
+
+  /** Replicas fall behind the local log start, while an admin client deletes records and topics. */
+  "tiered-replicas": (seeded) => {
+    const plan = swarm(seeded, ["kill-at-call", "power-loss", "disk-wiped", "isolate", "freeze"]);
+    return { ...plan, clients: [...plan.clients, { kind: "admin", name: "a1", everyMs: 150 }] };
+  },
+
+  /** One producer writes so rarely that all of its batches leave the local logs. */
+  "tiered-transactions": (seeded) => {
+    const plan = withBank(seeded, swarm(seeded, ["kill", "disk-wiped", "late-messages"]));
+    const rare = load(1, { name: "p2", everyMs: 6_000, requestTimeoutMs: 5_000 }).clients.slice(0, 1);
+    return { ...plan, clients: [...plan.clients, ...rare] };
+  },
+
+  /** Each node in turn leads alone, and is replaced by a replica that lacks its uploaded records. */
+  "tiered-unclean": (seeded) => {
+    const plan = withBank(seeded, swarm(seeded, []));
+    const configs = { "unclean.leader.election.enable": "true", "min.insync.replicas": "1" };
+    const turnMs = 5_000 + seeded.below(4_000);
+    return {
+      ...plan,
+      topics: plan.topics.map((topic) => ({ ...topic, replicas: 2, configs })),
+      faults: seeded
+        .shuffled(IDS)
+        .map((id, i) => fault(seeded.pick(["kill", "power-loss", "isolate"]), READY_MS + i * turnMs, turnMs, [id])),
+      phases: { healedMs: 60_000 },
+    };
+  },
 } satisfies { readonly [name: string]: Profile };
 
 export type NarrowProfile = keyof typeof PROFILES;
 export const NARROW_PROFILES = Object.keys(PROFILES) as readonly NarrowProfile[];
 
-/** @param profile by default, seeds that end in consecutive numbers cycle through the profiles */
-export function drawNarrowPlan(seed: string, profile: NarrowProfile = profileOf(seed)): Plan {
+export const TIERED_PROFILES = NARROW_PROFILES.filter((name) => name.startsWith("tiered-"));
+
+/**
+ * @param profile by default, seeds that end in consecutive numbers cycle through the profiles, and some plans of every
+ *   profile are tiered
+ */
+export function drawNarrowPlan(seed: string, profile?: NarrowProfile): Plan {
+  const chosen = profile ?? profileOf(seed);
+  return drawTiering(planOf(seed, chosen), TIERED_PROFILES.includes(chosen) || (profile === undefined && "random"));
+}
+
+function planOf(seed: string, profile: NarrowProfile): Plan {
   const draw: Profile = PROFILES[profile];
   const { phases, settings, faults, ...others } = draw(SeededRandom.from(seed).fork("narrow plan"));
   const faultsMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs));
@@ -214,6 +253,15 @@ function swarm(seeded: SeededRandom, kinds: readonly string[]): ReturnType<Profi
     settings: drawSettings(seeded.fork("settings")),
     faults: drawTimes(seeded.fork("faults"), seeded.shuffled(kinds), { ids: IDS, faultsMs, everyMs: 1_500 }),
     phases: { faultsMs, healedMs: 60_000 },
+  };
+}
+
+function withBank(seeded: SeededRandom, plan: ReturnType<Profile>): ReturnType<Profile> {
+  return {
+    ...plan,
+    settings: { ...plan.settings, "transaction.state.log.num.partitions": "1" },
+    topics: [{ name: ACCOUNTS, partitions: 2, replicas: 3, configs: {} }, ...plan.topics],
+    clients: [...plan.clients, { kind: "bank", name: "bank", topic: ACCOUNTS, members: 1, ...drawPace(seeded) }],
   };
 }
 

@@ -34,6 +34,15 @@ const isolation = oneOf("read-uncommitted", "read-committed");
 /** client.rack: the consumer reads from a replica in this rack, if the leader names one. */
 const rack = optional(text);
 
+const setting: Field<string> = (value, at) =>
+  typeof value === "string" ? value : reject(value, at, 'must be text, as "100"');
+
+const configs = record((name) => (value, at, around) => {
+  const known = topicSetting(name);
+  const wrong = known === null ? "unknown topic setting" : invalidReason(known, setting(value, at, around));
+  return wrong === null ? String(value) : reject(value, at, wrong);
+});
+
 const CLIENTS = {
   producer: {
     topic,
@@ -55,7 +64,14 @@ const CLIENTS = {
     table: optional(object(table)),
   },
   /** Reads all partitions of a topic from the beginning, and then follows new records. */
-  reader: { topic, maxWaitMs: ms(0), isolation, rack },
+  reader: {
+    topic,
+    maxWaitMs: ms(0),
+    isolation,
+    rack,
+    /** During the fault phase, the reader restarts from the beginning at about this interval. */
+    replayEveryMs: optional(ms(1)),
+  },
   /** Members of one classic group; each may crash, pause and return at random. */
   group: {
     group: text,
@@ -142,7 +158,11 @@ const CLIENTS = {
   /** Moves replicas of these topics between these log directories. */
   "disk-mover": { everyMs: ms(1), topics: list(text), folders: list(text) },
   /** Creates, alters and deletes topics of its own, grows partitions, deletes records, elects preferred leaders. */
-  admin: { everyMs: ms(1) },
+  admin: {
+    everyMs: ms(1),
+    /** The settings of its topics. With `remote.log.delete.on.disable`, it also turns tiering off and on. */
+    configs: optional(configs),
+  },
   /** Each member registers and reads schemas on one broker. Requires `kontiki.schemas.listener`. */
   registrar: { members, everyMs: ms(1) },
   /** Removes voters from the quorum and adds them again, one at a time. */
@@ -220,9 +240,6 @@ export const FAULT = object({
 });
 export type FaultPlan = ReturnType<typeof FAULT>;
 
-const setting: Field<string> = (value, at) =>
-  typeof value === "string" ? value : reject(value, at, 'must be text, as "100"');
-
 const TOPIC = object({
   name: (value, at) =>
     typeof value === "string" && /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/.test(value)
@@ -230,11 +247,9 @@ const TOPIC = object({
       : reject(value, at, "must be letters, digits, dots, - and _"),
   partitions: whole(1, 1_000),
   replicas: (value, at, around) => whole(1, around.nodes)(value, at, around),
-  configs: record((name) => (value, at, around) => {
-    const known = topicSetting(name);
-    const wrong = known === null ? "unknown topic setting" : invalidReason(known, setting(value, at, around));
-    return wrong === null ? String(value) : reject(value, at, wrong);
-  }),
+  configs,
+  /** Settings that are changed later, when the topic has records. */
+  altered: optional(object({ atMs: ms(0), configs })),
 });
 export type TopicPlan = ReturnType<typeof TOPIC>;
 
@@ -297,6 +312,8 @@ export const PLAN = {
   hardware: optional(list(HARDWARE)),
   /** The byte limits of memory budget shares by name, and the number of steps after which long-running work yields. */
   memory: optional(object({ shares: record(shareLimit), sliceSteps: whole(1) })),
+  /** The round-trip time of the bucket, and the number of objects in each page of a listing. */
+  bucket: optional(object({ latencyMs: ms(0), pageSize: whole(1, 1_000) })),
   /** Unused topics with large settings add about this much to the metadata. */
   metadataBytes: optional(whole(0, 2 ** 24)),
   topics: list(TOPIC),

@@ -7,6 +7,7 @@ import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
 import { MEMBERS } from "../cluster/zookeeper-ensemble-member.js";
 import {
+  BUCKET_KINDS,
   FAULT_INJECTORS,
   STALL_KINDS,
   SWARM_KINDS,
@@ -20,6 +21,7 @@ import { type Extra, withExtras } from "./random-optional-features.js";
 import { withDistantNode } from "./random-slow-links.js";
 import { drawMemory } from "./random-memory-limits.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./random-settings.js";
+import { WITH_TIERING, withTiering } from "./random-tiering.js";
 import { drawTransactions } from "./random-transactions.js";
 import { SeededRandom } from "../../sim-host/seeded-random.js";
 
@@ -38,6 +40,8 @@ export interface DrawOptions {
   readonly coordination?: Plan["coordination"];
   /** The optional features to add. Defaults to a random subset if the faults are also chosen randomly. */
   readonly extras?: readonly Extra[];
+  /** Whether a Raft plan has tiered topics. By default, this is random if the faults and extras are. */
+  readonly tiered?: boolean;
 }
 
 const FIRST_FAULT_MS = 4_000; // faults usually start after the cluster is bootstrapped
@@ -94,10 +98,25 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
   };
   const hardware = seeded.fork("hardware");
   const isUnequal = isSwarm && nodes >= 3 && hardware.chance(WITH_DISTANT_NODE);
-  return withExtras(
+  const extended = withExtras(
     seeded.fork("extras"),
     isUnequal ? withDistantNode(hardware, plan) : plan,
     options.extras ?? (isSwarm ? "swarm" : []),
+  );
+  const isRandom = isSwarm && options.extras === undefined;
+  const needsBucket = plan.faults.some(({ kind }) => BUCKET_KINDS.includes(kind));
+  return drawTiering(extended, options.tiered ?? (isRandom ? "random" : needsBucket), { addsFaults: isSwarm });
+}
+
+/** Uses a separate generator, so that an untiered plan is unaffected. */
+export function drawTiering(plan: Plan, wanted: boolean | "random", { addsFaults = true } = {}): Plan {
+  const seeded = SeededRandom.from(plan.seed).fork("tiering");
+  const isTiered = wanted === "random" ? seeded.fork("is tiered").chance(WITH_TIERING) : wanted;
+  if (!isTiered || plan.coordination === "zookeeper") return plan;
+  const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1);
+  const { faultsMs } = plan.phases;
+  return withTiering(seeded, plan, (kinds) =>
+    drawTimes(seeded.fork("faults"), addsFaults ? kinds : [], { ids, faultsMs, everyMs: 5_000 }),
   );
 }
 

@@ -7,7 +7,7 @@ import { drawTopicConfigs } from "./random-settings.js";
 import { ACCOUNTS, drawPace, TABLE } from "./random-transactions.js";
 
 const JOBS = "jobs";
-const DEAD_LETTERS = "dlq.jobs";
+export const DEAD_LETTERS = "dlq.jobs";
 
 export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
   const topic = (name: string, partitions: number, configs: TopicPlan["configs"] = {}): TopicPlan => ({

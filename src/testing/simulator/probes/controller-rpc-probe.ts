@@ -58,6 +58,7 @@ export class ControllerProbe {
   >();
   /** Emitted when a controller rejects a broker's request or one of its ISR changes. */
   readonly onRejected = new Listeners<{ readonly to: number; readonly error: string }>();
+  readonly onAdminError = new Listeners<string>();
   readonly onRegister = new Listeners<{
     readonly from: number;
     readonly ask: Extract<BrokerRequest, { kind: "register" }>["broker"];
@@ -143,8 +144,9 @@ export class ControllerProbe {
         if ("first" in message) this.onProducerIds.emit({ from, to, first: message.first, count: message.count });
         return;
       case "admin":
-        if ("position" in message) this.onResponse.emit({ from, to, position: Number(message.position) });
-        return;
+        if (!("position" in message)) return;
+        for (const { error } of message.reply.results) if (error !== "NONE") this.onAdminError.emit(error);
+        return this.onResponse.emit({ from, to, position: Number(message.position) });
       case "confirm":
         if (!("ok" in message)) return this.onConfirm.emit({ broker: from, controller: to, call: id, stands: null });
         if (message.ok) this.onStands.emit({ to });

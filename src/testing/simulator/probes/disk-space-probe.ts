@@ -5,7 +5,7 @@
 import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/free-space-levels.js";
 import type { SimNode } from "../cluster/node.js";
 import { controllerAmong } from "../find-active-controller.js";
-import { VOLUME_KINDS } from "../faults/injector-registry.js";
+import { BUCKET_KINDS, VOLUME_KINDS } from "../faults/injector-registry.js";
 import type { Run } from "../run-types.js";
 import type { RaftProbe } from "./raft-probe.js";
 
@@ -115,15 +115,18 @@ export class DiskSpaceProbe {
   }
 
   /**
-   * Since when this node, or by default every node, has had only volume faults. The result is in the future while other
-   * faults are active.
+   * Since when this node, or by default every node, has had only volume and bucket faults. The result is in the future
+   * while other faults are active.
    */
   calmSinceMs(id?: number): number {
     const { plan, sim } = this.run;
     if (sim.nowMs >= plan.phases.faultsMs) return Infinity; // later phases have faults that the plan does not list
     const others = plan.faults.filter(
       ({ kind, atMs, nodes }) =>
-        atMs <= sim.nowMs && !VOLUME_KINDS.has(kind) && (id === undefined || nodes.includes(id)),
+        atMs <= sim.nowMs &&
+        !VOLUME_KINDS.has(kind) &&
+        !BUCKET_KINDS.includes(kind) &&
+        (id === undefined || nodes.includes(id)),
     );
     return Math.max(0, ...others.map(({ atMs, forMs }) => atMs + forMs + AFTERMATH_MS));
   }

@@ -31,6 +31,7 @@ import { DiskSpaceProbe } from "./disk-space-probe.js";
 import { isJournal } from "./journal-probe.js";
 import { Listeners } from "./event-emitter.js";
 import { ShareProbe } from "./share-probe.js";
+import { TierProbe } from "./tier-probe.js";
 import { TransactionProbe } from "./transaction-probe.js";
 import type { Uncommitted } from "./uncommitted-metadata.js";
 
@@ -43,6 +44,7 @@ interface Watched {
 export type Probes = ReturnType<typeof bareProbes> & {
   readonly diskSpace: DiskSpaceProbe;
   readonly injected: InjectedFaults;
+  readonly tiers: TierProbe;
 };
 
 /** Probes without an observer, for tests that feed them directly. */
@@ -103,6 +105,7 @@ export class ProbeObserver implements Observer {
       ...bare,
       diskSpace: new DiskSpaceProbe(run, bare.raft),
       injected: new InjectedFaults(run, bare.logs, bare.isNonDurable),
+      tiers: new TierProbe(run.sim.bucket, bare.metadata, bare.logs),
     };
     const { raft, logs, metadata, controllers } = this.probes;
     for (const node of run.cluster.nodes) {

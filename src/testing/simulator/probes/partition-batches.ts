@@ -35,8 +35,10 @@ export class PartitionBatches {
    * have received that high watermark.
    */
   unreadEnd = 0;
-  /** Highest log start offset of any leader. */
+  /** Highest log start offset of any leader, as clients see it. */
   start = 0;
+  /** The committed end of tiered storage. A replica may delete or skip the records below it. */
+  tierEnd = 0;
   /** Whether the partition had an unclean election. Committed records may then be lost, and are no longer checked. */
   unclean = false;
   /** The topic does not wait for fsync: a power loss may remove acknowledged records. */

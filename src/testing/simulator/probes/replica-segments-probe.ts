@@ -141,12 +141,12 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   /** End offset of the written log. */
   get end(): number {
-    return endOf(this.written, "written", this.facts.start);
+    return endOf(this.written, "written", this.facts);
   }
 
   /** End offset of the durable log. */
   get durableEnd(): number {
-    return endOf(this.durable, "durable", this.facts.start);
+    return endOf(this.durable, "durable", this.facts);
   }
 
   /** End offset of the log, excluding batches that are only buffered in the process's memory. */
@@ -355,13 +355,13 @@ function bytesOf({ base, content }: RecordFile<BatchFact>): SegmentBytes {
 
 /**
  * Returns the end offset of the newest segment that is contiguous with its predecessor. A log that was reset to its
- * leader's start offset begins there, even if the deletion of older segments is not durable yet.
+ * leader's start offset or to the end of the tier begins there, even if the deletion of older segments is not durable.
  */
-function endOf(files: readonly RecordFile<BatchFact>[], view: View, leaderStart: number): number {
+function endOf(files: readonly RecordFile<BatchFact>[], view: View, { start, tierEnd }: PartitionBatches): number {
   const end = (file: RecordFile<BatchFact>) => (file[view].at(-1)?.record.last ?? file.base - 1) + 1;
   const newest = files.findLast((file, i) => {
     const before = files[i - 1];
-    return before === undefined || file.base <= leaderStart || end(before) >= file.base;
+    return before === undefined || file.base <= Math.max(start, tierEnd) || end(before) >= file.base;
   });
   return newest === undefined ? 0 : end(newest);
 }

@@ -104,6 +104,7 @@ function isSame(a: Row, b: Row): boolean {
     a.epoch === b.epoch &&
     a.partitionEpoch === b.partitionEpoch &&
     a.start === b.start &&
+    a.localStart === b.localStart &&
     (a.isr === b.isr || (a.isr.length === b.isr.length && a.isr.every((id, i) => id === b.isr[i])))
   );
 }

@@ -49,7 +49,14 @@ export class Reader implements Actor {
       world.own(begin(), "where to begin to read");
     }
     world.own(this.#ask(), "asking for offsets");
+    if (this.plan.replayEveryMs !== undefined) world.own(this.#restart(this.plan.replayEveryMs), "replaying");
     await this.fetcher.run();
+  }
+
+  async #restart(afterMs: number): Promise<void> {
+    const { world, draws, context } = this.body;
+    await world.clock.sleep(draws.between(afterMs / 2, afterMs));
+    if (context.site.inFaults) this.body.crash();
   }
 
   async #ask(): Promise<void> {

@@ -146,13 +146,14 @@ export class Admin implements Actor {
     const partitions = 1 + draws.below(3);
     const replicationFactor = Math.min(3, context.nodes.length);
     const work: AdminWork = { kind: "create", topic: name, topicId: "", partitions };
+    const configs = Object.entries(this.plan.configs ?? {}).map(([key, value]) => ({ name: key, value }));
     await this.#ask(
       work,
       CreateTopicsRequest,
       CreateTopicsResponse,
       7,
       {
-        topics: [{ name, numPartitions: partitions, replicationFactor, assignments: [], configs: [] }],
+        topics: [{ name, numPartitions: partitions, replicationFactor, assignments: [], configs }],
         timeoutMs: ASK_MS,
         validateOnly: false,
       },
@@ -201,15 +202,19 @@ export class Admin implements Actor {
   }
 
   async #alter(name: string, own: Own): Promise<void> {
-    const value = String(600_000 + this.body.draws.below(1_000));
+    const { draws } = this.body;
+    const [setting, value] =
+      this.plan.configs?.["remote.log.delete.on.disable"] === "true"
+        ? ["remote.storage.enable", String(draws.chance(0.5))]
+        : ["segment.ms", String(600_000 + draws.below(1_000))];
     await this.#ask(
-      { kind: "alter", topic: name, topicId: own.id, setting: "segment.ms", value },
+      { kind: "alter", topic: name, topicId: own.id, setting, value },
       IncrementalAlterConfigsRequest,
       IncrementalAlterConfigsResponse,
       1,
       {
         resources: [
-          { resourceType: TOPIC, resourceName: name, configs: [{ name: "segment.ms", configOperation: 0, value }] },
+          { resourceType: TOPIC, resourceName: name, configs: [{ name: setting, configOperation: 0, value }] },
         ],
         validateOnly: false,
       },

@@ -16,7 +16,9 @@ import { type ShareGroupPlan, shareSettingsOf } from "./share-group-settings.js"
 
 const ASK_MS = 5_000;
 const RETRY_MS = 300;
-const GROUP = 32; // Kafka's config resource type
+// Kafka's config resource types
+const TOPIC = 2;
+const GROUP = 32;
 
 /**
  * Returns topics whose settings add about `bytes` of metadata. No throttle rate is set, so the throttled replica list
@@ -49,6 +51,7 @@ export class Setup implements Actor {
 
   async run(): Promise<void> {
     const { world, draws } = this.body;
+    const changes = this.#left.flatMap(({ name, altered }) => (altered === undefined ? [] : { name, ...altered }));
     while (this.#left.length > 0) {
       await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
       const link = await this.#view.any();
@@ -71,36 +74,60 @@ export class Setup implements Actor {
       if (!response.ok) continue;
       for (const { name: made, errorCode, errorMessage } of response.body.topics) {
         const error = errorName(errorCode);
-        if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST" || error === "INVALID_PARTITIONS")
+        if (isInvalid(errorCode, errorMessage))
           throw new Error(`the plan's topics cannot be created: ${error} ${errorMessage ?? ""}`);
         if (error === "NONE" || error === "TOPIC_ALREADY_EXISTS")
           this.#left = this.#left.filter(({ name }) => name !== made);
       }
     }
+    for (const { name, atMs, configs } of changes.sort((a, b) => a.atMs - b.atMs)) {
+      do await world.clock.sleep(Math.max(RETRY_MS, atMs - this.body.context.nowMs()));
+      while (!(await this.#alterTopic(name, configs)));
+    }
     this.#view.close();
+  }
+
+  async #alterTopic(name: string, configs: TopicPlan["configs"]): Promise<boolean> {
+    const link = await this.#view.any();
+    return link !== null && (await alterConfigs(link, TOPIC, [[name, configs]])).length > 0;
   }
 
   /** @returns whether all groups have their settings */
   async #configure(link: Link): Promise<boolean> {
-    const resources = this.#groups.map((plan) => ({
-      resourceType: GROUP,
-      resourceName: plan.group,
-      configs: Object.entries(shareSettingsOf(plan)).map(([name, value]) => ({ name, configOperation: 0, value })),
-    }));
-    const request = { resources, validateOnly: false };
-    const response = await link.ask(
-      IncrementalAlterConfigsRequest,
-      IncrementalAlterConfigsResponse,
-      1,
-      request,
-      ASK_MS,
+    const done = await alterConfigs(
+      link,
+      GROUP,
+      this.#groups.map((plan) => [plan.group, shareSettingsOf(plan)]),
     );
-    for (const { resourceName, errorCode, errorMessage } of response.ok ? response.body.responses : []) {
-      const error = errorName(errorCode);
-      if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST")
-        throw new Error(`the plan's group ${resourceName} cannot be configured: ${error} ${errorMessage ?? ""}`);
-      if (error === "NONE") this.#groups = this.#groups.filter(({ group }) => group !== resourceName);
-    }
+    this.#groups = this.#groups.filter(({ group }) => !done.includes(group));
     return this.#groups.length === 0;
   }
+}
+
+/** @returns the names of the resources that were altered */
+async function alterConfigs(
+  link: Link,
+  resourceType: number,
+  changes: readonly (readonly [name: string, configs: TopicPlan["configs"]])[],
+): Promise<readonly string[]> {
+  const resources = changes.map(([resourceName, configs]) => ({
+    resourceType,
+    resourceName,
+    configs: Object.entries(configs).map(([name, value]) => ({ name, configOperation: 0, value })),
+  }));
+  const request = { resources, validateOnly: false };
+  const response = await link.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, request, ASK_MS);
+  return (response.ok ? response.body.responses : []).flatMap(({ resourceName, errorCode, errorMessage }) => {
+    if (isInvalid(errorCode, errorMessage))
+      throw new Error(`the plan cannot configure ${resourceName}: ${errorName(errorCode)} ${errorMessage ?? ""}`);
+    return errorCode === 0 ? resourceName : [];
+  });
+}
+
+/** Tiering cannot be enabled until the controller knows the version of every node, so that rejection is temporary. */
+function isInvalid(errorCode: number, message: string | null): boolean {
+  return (
+    ["INVALID_CONFIG", "INVALID_REQUEST", "INVALID_PARTITIONS"].includes(errorName(errorCode)) &&
+    message?.includes("not all nodes are known to support") !== true
+  );
 }

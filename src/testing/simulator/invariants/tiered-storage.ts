@@ -1,0 +1,82 @@
+/** Invariants of tiered storage: the bucket has every record that has left the disks, and eventually nothing else. */
+import type { StoredPartition } from "../probes/tier-probe.js";
+import { checkAfterEvent, type Invariant } from "./invariant.js";
+
+/** Even after an unclean election, the bucket has no gaps, and the new leader's log must agree with it. */
+export const tierReadable: Invariant = {
+  name: "tier-readable",
+  source: "KIP-405",
+  says: "Every retained offset is on the replicas' disks or in the bucket. The bucket has exactly the committed batches and their leader epochs, and no key is written twice.",
+  only: "raft",
+  watch(run, { tiers, brokers, metadata }, violate) {
+    // The epoch checkpoint has no checksum, and cannot be rebuilt from the local log.
+    const hasFlips = run.plan.faults.some(({ kind }) => kind === "bit-flip");
+    tiers.onUnreadable.on((problem) => violate(`a row is committed, but ${problem}`));
+    tiers.onOverwritten.on((key) => violate(`${key} is written twice`));
+    tiers.onRemoved.on(({ key, machine }) => {
+      if (tiers.isReferenced(key)) violate(`${machine} removes ${key}, which the committed row references`);
+    });
+    brokers.onMark.on(({ node, replica, row: { localStart, role, epoch, end }, before }) => {
+      const { facts } = replica;
+      if (localStart === undefined || run.isCorrupt(node)) return;
+      if (localStart > Math.max(before?.localStart ?? Infinity, facts.start, facts.tierEnd))
+        violate(`node ${node} has deleted ${facts.name} up to ${localStart}, but its tier ends at ${facts.tierEnd}`);
+      const last = role === "leader" ? tiers.of(facts)?.batches.at(-1) : undefined;
+      const current = metadata.image.topicById(facts.topicId)?.partition(facts.partition)?.leaderEpoch;
+      if (last === undefined || epoch !== current || last.lastOffset < localStart) return;
+      if (replica.batchAt(last.baseOffset)?.crc !== last.crc)
+        violate(`node ${node} leads ${facts.name} up to ${end}, but lacks the bucket's batch at ${last.baseOffset}`);
+    });
+    return checkAfterEvent(tiers.onCommitted, (stored) => {
+      const problem = mismatchIn(stored) ?? (hasFlips ? null : lostEpochIn(stored));
+      if (problem !== null) violate(`generation ${stored.row.generation} of ${stored.facts.name} ${problem}`);
+    });
+  },
+};
+
+function mismatchIn({ facts, row, batches }: StoredPartition): string | null {
+  const isExact = !facts.unclean && !facts.nonDurable;
+  let next = 0;
+  for (const { baseOffset: base, lastOffset, leaderEpoch, crc } of batches) {
+    if (base < next || base > Math.max(next, facts.start)) return `has offset ${base} after ${next - 1}`;
+    next = lastOffset + 1;
+    // The probes cannot read a corrupt leader's log beyond the corruption, so they may not know a committed batch.
+    const fact = facts.committed[facts.committedFrom(base)];
+    if (isExact && fact !== undefined && fact.base < next && (fact.crc !== crc || fact.epoch !== leaderEpoch))
+      return `has a batch of epoch ${leaderEpoch} at ${base}, which is not the committed one of epoch ${fact.epoch}`;
+  }
+  return next > row.end || row.end > Math.max(next, facts.start) ? `ends at ${row.end}, its batches at ${next}` : null;
+}
+
+/** The uploaded epochs are the leader's, with which it validates the positions of followers and consumers. */
+function lostEpochIn({ facts, batches, epochs }: StoredPartition): string | null {
+  const lost = batches.find(
+    ({ baseOffset, leaderEpoch }) => baseOffset >= facts.start && epochs.epochAt(baseOffset) !== leaderEpoch,
+  );
+  return lost === undefined ? null : `lacks leader epoch ${lost.leaderEpoch} of offset ${lost.baseOffset}`;
+}
+
+/** The cleaner runs three rounds per delay, and sweeps unchanged partitions after 96 delays. */
+const ROUNDS_MAX = 3 * (96 + 16);
+/** Allows for a round's own commit and requests. */
+const ROUND_MS = 500;
+const CLAIMS_MAX = 2;
+
+export const noOrphans: Invariant = {
+  name: "no-orphans",
+  source: "KIP-405; KAFKA-16511",
+  says: "After all faults have ended, every object that no committed row references is removed from the bucket, and the tombstones of deleted tiers are forgotten.",
+  only: "raft",
+  watch({ sim, cluster }, { tiers, metadata }) {
+    const delayMs = cluster.node(1).config.settings.number("kontiki.remote.log.delete.delay.ms");
+    const lacks = () => {
+      const unreferenced = [...sim.bucket.objects.keys()].filter((key) => !tiers.isReferenced(key));
+      const orphan = unreferenced.find((key) => !key.includes("/claims/"));
+      if (orphan !== undefined) return `${orphan} is still in the bucket`;
+      if (unreferenced.length > CLAIMS_MAX) return `the bucket has ${unreferenced.length} claims`;
+      const [tombstone] = metadata.image.tiers.tombstones.entries();
+      return tombstone === undefined ? null : `the metadata still has a tombstone for ${tombstone[0]}`;
+    };
+    return { eventually: { rule: "no-orphans", withinMs: ROUNDS_MAX * (delayMs / 3 + ROUND_MS), lacks } };
+  },
+};
