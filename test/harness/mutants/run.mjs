@@ -197,6 +197,7 @@ async function play(by, seed, faults, { coordination, plan, narrow }) {
   const short = faults === "swarm" && plan === null ? flags.short : undefined;
   const options = {
     faults,
+    tiered: false, // the known seeds were measured on untiered plans; mutants of tiering name a profile or a plan
     ...(coordination === undefined ? {} : { coordination }),
     ...(faults === "none" ? { faultsMs: QUIET_MS } : short === undefined ? {} : { faultsMs: Number(short) }),
   };
