@@ -42,6 +42,9 @@ const BENCHMARKS = {
   neighbours: {
     neighbours: "latency of ordinary clients next to heavy loads, also for Apache Kafka",
   },
+  tiered: {
+    tiered: "tiered storage: replay speed, producer latency, and replacing a broker",
+  },
   components: {
     testing: "a cluster inside a test: start, snapshot, restore, memory",
     "fence-blocks": "fencing a broker with 100,000 partitions",
@@ -94,7 +97,7 @@ const needsBuild = name !== "first-start" && directory !== "report";
 if (needsBuild && spawnSync("npm run -s build", { cwd: root, shell: true, stdio: "inherit" }).status !== 0)
   process.exit(1);
 
-const node = ["sim-speed", "aged", "neighbours", "large-topic"].includes(name)
+const node = ["sim-speed", "aged", "neighbours", "large-topic", "tiered"].includes(name)
   ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
   : process.execPath;
 const flags = MEASURE_MEMORY.includes(name) ? ["--expose-gc"] : [];

@@ -20,6 +20,7 @@ const APIS = {
   produce: api("00-produce", 9),
   fetch: api("01-fetch", 12),
   listOffsets: api("02-list-offsets", 5),
+  listTieredOffsets: api("02-list-offsets", 9),
   metadata: api("03-metadata", 9),
   offsetCommit: api("08-offset-commit", 7),
   findCoordinator: api("10-find-coordinator", 4),
@@ -28,6 +29,7 @@ const APIS = {
   deleteTopics: api("20-delete-topics", 4),
   initProducerId: api("22-init-producer-id", 2),
   electLeaders: api("43-elect-leaders", 2),
+  alterConfigs: api("44-incremental-alter-configs", 1),
   describeQuorum: api("55-describe-quorum", 0),
   listTransactions: api("66-list-transactions", 0),
 };

@@ -21,6 +21,7 @@ export class Cluster extends Nodes {
 
   async configure({ system, memoryMib, cgroup, logPrefix, retentionCheckMs, reportsStretches = true }) {
     Object.assign(this, { isKafka: system === "kafka", memoryMib, logPrefix, retentionCheckMs, reportsStretches });
+    for (const earlier of this.#cgroups.splice(0)) earlier.remove();
     for (const id of this.ids) this.#cgroups.push(new Cgroup(`${basename(this.data)}-${id}`, memoryMib * MIB, cgroup));
     this.tlsPorts = await freePorts(this.count);
     this.httpPorts = await freePorts(this.count);
