@@ -131,10 +131,10 @@ export async function startServer(program = process.env["S3_PROGRAM"] ?? "", par
     if (!keep) fs.rmSync(folder, { recursive: true });
   };
   const host = `127.0.0.1:${port}`;
-  const untilAccepted = async (method: string) => {
-    const request = { method, path: `/${BUCKET}`, query: "", headers: { host }, bodySha256: sha256("") };
+  const untilAccepted = async (method: string, path = `/${BUCKET}`, body: string | null = null) => {
+    const request = { method, path, query: "", headers: { host }, bodySha256: sha256(body ?? "") };
     const attempt = () =>
-      fetch(`http://${host}/${BUCKET}`, { method, headers: sign(request, KEYS, REGION, Date.now()) }).then(
+      fetch(`http://${host}${path}`, { method, body, headers: sign(request, KEYS, REGION, Date.now()) }).then(
         ({ ok }) => ok || null,
         () => null,
       );
@@ -148,6 +148,12 @@ export async function startServer(program = process.env["S3_PROGRAM"] ?? "", par
   };
   try {
     await untilAccepted("PUT");
+    if (program.endsWith("weed")) {
+      // The first write creates seven volumes. A new master delays that by 10 s, during which writes may block.
+      await untilAccepted("PUT", `/${BUCKET}/first`, "x");
+      await within(60_000, () => said.includes("Registered Volume 7") || null);
+      await untilAccepted("DELETE", `/${BUCKET}/first`);
+    }
   } catch (error) {
     await stop();
     throw error;
