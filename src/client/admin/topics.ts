@@ -241,6 +241,8 @@ export interface LostPartition extends Result {
   readonly replicas: readonly { readonly broker: number; readonly state: string; readonly isComplete: boolean }[];
   /** The responding broker's replica, if it has one. */
   readonly copy: ReplicaCopy | null;
+  /** The uploaded records of a tiered partition. */
+  readonly bucket?: ReplicaCopy;
 }
 
 export interface ReplicaCopy {
@@ -282,13 +284,23 @@ export async function giveUpPartition(
   });
   if (response === null) return null;
   const { partitionEpoch, leader, firstNewOffset, replicas } = response;
-  const [copy = null] = response.copies.map(({ lastEpoch, start, end, intactEnd, openTransactions, corrupt }) => ({
-    lastEpoch,
-    start: Number(start),
-    end: Number(end),
-    intactEnd: Number(intactEnd),
-    openTransactions: openTransactions.map(Number),
-    corrupt: corrupt.map(({ base, next, isKept }) => ({ base: Number(base), next: Number(next), isKept })),
-  }));
-  return { ...resultOf(response), partitionEpoch, leader, firstNewOffset: Number(firstNewOffset), replicas, copy };
+  const [copy = null, bucket] = response.copies.map(
+    ({ lastEpoch, start, end, intactEnd, openTransactions, corrupt }) => ({
+      lastEpoch,
+      start: Number(start),
+      end: Number(end),
+      intactEnd: Number(intactEnd),
+      openTransactions: openTransactions.map(Number),
+      corrupt: corrupt.map(({ base, next, isKept }) => ({ base: Number(base), next: Number(next), isKept })),
+    }),
+  );
+  return {
+    ...resultOf(response),
+    partitionEpoch,
+    leader,
+    firstNewOffset: Number(firstNewOffset),
+    replicas,
+    copy,
+    ...(bucket && { bucket }),
+  };
 }

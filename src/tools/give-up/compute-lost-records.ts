@@ -13,7 +13,7 @@ const MARGIN = 1_000_000_000;
 
 export interface Facts extends TopicPartition {
   readonly isInternal: boolean;
-  readonly state: Pick<LostPartition, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas">;
+  readonly state: Pick<LostPartition, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas" | "bucket">;
   /** The state of each replica, by broker id. */
   readonly copies: ReadonlyMap<number, ReplicaCopy>;
   /** Null if the groups could not be listed. */
@@ -41,6 +41,8 @@ export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups
    * lost.
    */
   readonly lostFrom: number | null;
+  /** The records before `lostFrom` come from tiered storage, because no surviving replica continues them. */
+  readonly restartsFromBucket?: true;
   readonly damaged: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
   /** The offset of the first new record. If null, offsets continue from the end of the surviving log. */
   readonly firstNewOffset: number | null;
@@ -83,9 +85,9 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
       throw giveUpError("the partition has a leader, so its offsets do not change: omit --first-offset");
     return plan;
   }
-  const lostFrom = kept?.end ?? 0;
+  const loss = lossOf(kept, state.bucket);
   // Internal topics have no consumer positions to skip past.
-  if (isInternal && firstOffset === null) return { ...plan, lostFrom };
+  if (isInternal && firstOffset === null) return { ...plan, ...loss };
   const committed = (groups ?? [])
     .map((group) => group.committed)
     .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
@@ -96,5 +98,13 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
     throw giveUpError(
       "the partition's last offset cannot be estimated, because the groups cannot be listed: specify --first-offset",
     );
-  return { ...plan, lostFrom, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };
+  return { ...plan, ...loss, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };
+}
+
+/** A leader that is shorter than the bucket, or diverges from it, restarts at its end and aborts open transactions. */
+function lossOf(kept: ReplicaCopy | undefined, bucket: ReplicaCopy | undefined): Partial<Plan> {
+  const { end = 0, lastEpoch = -1 } = kept ?? {};
+  return bucket !== undefined && (end < bucket.end || lastEpoch < bucket.lastEpoch)
+    ? { lostFrom: bucket.end, restartsFromBucket: true, openAt: [] }
+    : { lostFrom: end };
 }

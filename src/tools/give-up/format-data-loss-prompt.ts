@@ -34,7 +34,8 @@ export function planText(plan: Plan): string {
   ].join("\n");
 }
 
-function lossLines({ keep, lostFrom, damaged: corrupt, firstNewOffset, groups }: Plan): readonly string[] {
+function lossLines(plan: Plan): readonly string[] {
+  const { keep, lostFrom, damaged: corrupt, firstNewOffset, groups } = plan;
   if (lostFrom === null)
     return corrupt.map(({ base, next, isKept }) =>
       isKept
@@ -47,9 +48,11 @@ function lossLines({ keep, lostFrom, damaged: corrupt, firstNewOffset, groups }:
       ? ` The log had reached at least offset ${reached - 1}.`
       : " The former log end offset is unknown.";
   return [
-    keep === null
-      ? `Lost: all records.${formerEndText}`
-      : `Lost: all records from offset ${lostFrom} onward. Broker ${keep} has the earlier records, and will become the leader.${formerEndText}`,
+    plan.restartsFromBucket === true
+      ? `Lost: all records from offset ${lostFrom} onward. The bucket has the earlier records.${formerEndText}`
+      : keep === null
+        ? `Lost: all records.${formerEndText}`
+        : `Lost: all records from offset ${lostFrom} onward. Broker ${keep} has the earlier records, and will become the leader.${formerEndText}`,
     ...(firstNewOffset === null ? [] : [`New records begin at offset ${firstNewOffset}, where consumers resume.`]),
   ];
 }

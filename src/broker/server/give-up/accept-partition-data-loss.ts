@@ -9,6 +9,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { waitsForEnds } from "../../../controller/coordination/decide/elections.js";
 import { copyStateOf, obstacleOf } from "../../../controller/coordination/decide/accept-data-loss.js";
 import { firstNewOffset } from "../../../controller/metadata/offset-after-data-loss.js";
+import { EMPTY_ROW, hasRecords, pendingFrom, rowOf, type TierRow } from "../../../controller/metadata/tier-table.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { GiveUpPartitionRequest } from "../../../protocol/wire/internal/force-partition-recovery-api.js";
@@ -41,7 +42,7 @@ export const giveUpPartition = handler("GiveUpPartition", async (services, reque
   const obstacle = obstacleOf(services.coordination.image, before);
   if (obstacle !== null) return { body: errorFields({ error: "POLICY_VIOLATION", message: obstacle }) };
   const asksOnly = request.partitionEpoch < 0;
-  const copies = asksOnly ? await copiesOf(services, before) : [];
+  const local = asksOnly ? await copiesOf(services, before) : [];
   const outcome = asksOnly ? DONE : await giveUp(services, before, request);
   const p = asksOnly ? before : (find() ?? before);
   const { image } = services.coordination;
@@ -50,10 +51,24 @@ export const giveUpPartition = handler("GiveUpPartition", async (services, reque
     state: copyStateOf(image, p, broker),
     isComplete: p.isr.includes(broker) || p.elr.includes(broker),
   }));
-  const first = BigInt(firstNewOffset(image, request.topic, p.index));
+  const tier = image.tiers.topics.get(p.topicId);
+  const row = tier === undefined ? EMPTY_ROW : rowOf(tier, p.index);
+  const copies = hasRecords(row) ? [local[0] ?? asCopy(EMPTY_ROW), asCopy(row)] : local;
+  const first = BigInt(Math.max(firstNewOffset(image, request.topic, p.index), pendingFrom(row)));
   const state = { partitionEpoch: p.partitionEpoch, leader: p.leader ?? -1, firstNewOffset: first, replicas, copies };
   return { body: { ...errorFields(outcome), ...state } };
 });
+
+function asCopy({ lastEpoch, start, end }: TierRow) {
+  return {
+    lastEpoch,
+    start: BigInt(start),
+    end: BigInt(end),
+    intactEnd: BigInt(end),
+    openTransactions: [],
+    corrupt: [],
+  };
+}
 
 async function copiesOf({ replicas }: BrokerServices, { topicId, index }: PartitionImage) {
   const replica = replicas.replica(topicId, index);

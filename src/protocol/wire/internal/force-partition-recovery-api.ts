@@ -25,13 +25,15 @@ export const GiveUpPartitionResponse = response(GIVE_UP_PARTITION, {
   errorMessage: defaults(null, nullable(string())),
   partitionEpoch: int32(),
   leader: int32(),
-  firstNewOffset: int64(), // the value from a previous give-up, or 0
+  firstNewOffset: int64(), // the value from a previous give-up, the end of the uploaded records, or 0
   replicas: array(struct({
     broker: int32(),
     state: string(), // up, down, gone, failed disk
     isComplete: bool(), // in the ISR or the ELR
   })),
-  copies: array(struct({ // the replica of the broker that responds, if it has one
+  // The replica of the broker that responds, if it has one. A partition with uploaded records always has two entries:
+  // that replica or an empty one, and the bucket's copy.
+  copies: array(struct({
     lastEpoch: int32(),
     start: int64(),
     end: int64(),
