@@ -14,6 +14,8 @@ import { snapshotBlocks, SnapshotLoader } from "../metadata/snapshot.js";
 import type { Leadership, Quorum, StateMachine } from "../raft/quorum-interfaces.js";
 import type { Entry, LogPoint } from "../raft/types.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
+import { batchesAfterRecovery } from "../coordination/decide/after-quorum-recovery.js";
+import { recoveriesBefore } from "../raft/unsafe-recovery.js";
 import type { Decision } from "../coordination/decide/context.js";
 import type { DecisionLog, Outcome } from "../coordination/metadata-storage-interface.js";
 
@@ -136,6 +138,11 @@ export class MetadataMachine implements StateMachine, DecisionLog {
       this.#newestIndex = Number(this.#image.position);
       if (this.#image.partitionCount <= CHECKED_MAX) checkImage(this.#image, false);
       this.#found();
+      for (const records of batchesAfterRecovery(this.#image, recoveriesBefore(change.term)))
+        this.world.own(
+          this.decide(() => ({ records, reply: null })),
+          "skipping lost epochs and producer ids",
+        );
     }
     if (!change.ready) {
       this.#newest = null;

@@ -19,6 +19,8 @@ import { ORIGIN, type Index, type LogPoint, type Member, type Membership, NO_MEM
 /** More terms than the lost voters can have used without this voter. */
 const TERM_LEAP = 1_000_000;
 
+export const recoveriesBefore = (term: Term): number => Math.floor(term / TERM_LEAP);
+
 export interface Survivor {
   /** The quorum's directory. */
   readonly directory: string;
