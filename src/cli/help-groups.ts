@@ -12,7 +12,7 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
     ["topics", "produce", "consume", "schemas", "groups", "dead-letters", "transactions", "copy"],
   ],
   ["Declarative configuration:", ["apply", "export"]],
-  ["Backups:", ["backup", "restore"]],
+  ["Backups:", ["backup", "restore", "tier"]],
   ["Health:", ["status", "top", "explain", "check", "trace", "bundle"]],
   ["Access:", ["users", "acls", "quotas"]],
   ["Scale and repair:", ["brokers", "disks", "voters", "scale", "quorum"]],

@@ -32,6 +32,7 @@ import { simulateCommand } from "./commands/simulate.js";
 import { statusCommand } from "./commands/status.js";
 import { stopCommand } from "./commands/stop.js";
 import { takeoverCommands } from "./commands/takeover.js";
+import { tierCommands } from "./commands/tier.js";
 import { topCommand } from "./commands/top.js";
 import { topicsCommands } from "./commands/topics.js";
 import { traceCommands } from "./commands/trace.js";
@@ -75,6 +76,7 @@ const COMMANDS = [
   disksCommands,
   votersCommands,
   quorumCommands,
+  tierCommands,
   scaleCommand,
   perfCommand,
   simulateCommand,

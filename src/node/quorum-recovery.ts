@@ -21,6 +21,8 @@ export interface Where {
 
 export interface QuorumRecovery {
   readonly survivor: Survivor;
+  /** False if the node's configuration shows that the cluster has no tiered topics. */
+  readonly mayBeTiered: boolean;
   /** Makes this node the only voter. @returns the path of a backup of its log */
   goOnAlone(): Promise<string>;
 }
@@ -52,7 +54,11 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
     throw new IdentityError(
       "the address of this controller is not stored on disk: pass the node's configuration file with --config",
     );
-  return { survivor, goOnAlone: () => becomeOnlyVoter(world, survivor, at, place.segmentBytes) };
+  return {
+    survivor,
+    mayBeTiered: place.mayBeTiered,
+    goOnAlone: () => becomeOnlyVoter(world, survivor, at, place.segmentBytes),
+  };
 }
 
 interface Place {
@@ -61,6 +67,7 @@ interface Place {
   readonly directories: readonly string[];
   readonly at: Address | null;
   readonly segmentBytes: number;
+  readonly mayBeTiered: boolean;
 }
 
 function placeOf({ config, data }: Where): Place {
@@ -69,7 +76,13 @@ function placeOf({ config, data }: Where): Place {
   if (data !== null) {
     const given = absolutePath(data);
     const directory = findTakenOver([given])?.folders[0]?.into ?? given;
-    return { quorum: `${directory}/quorum`, directories: [directory], at: null, segmentBytes: SEGMENT_BYTES };
+    return {
+      quorum: `${directory}/quorum`,
+      directories: [directory],
+      at: null,
+      segmentBytes: SEGMENT_BYTES,
+      mayBeTiered: true,
+    };
   }
   const { settings } = loadSettings(config, environment());
   if (settings.coordinator === "zookeeper")
@@ -82,5 +95,6 @@ function placeOf({ config, data }: Where): Place {
     directories: [node.metadataDirectory, ...node.dataDirectories],
     at: node.controllerAt(node.nodeId),
     segmentBytes: node.settings.number("kontiki.quorum.segment.bytes"),
+    mayBeTiered: !node.roles.broker || (node.settings.text("remote.log.storage.url") ?? "") !== "",
   };
 }

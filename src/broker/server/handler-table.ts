@@ -82,6 +82,7 @@ import { holdCommits } from "./backup/pause-transaction-commits.js";
 import { describeCoordination } from "./coordination/describe-quorum-or-zookeeper.js";
 import { appendCopied } from "./copy/append-cross-cluster-batches.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
+import { restoreTier } from "./tier/restore-tier.js";
 import { giveUpPartition } from "./give-up/accept-partition-data-loss.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
@@ -174,6 +175,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   AppendCopied: appendCopied,
   ReplaceLogDir: replaceLogDir,
   GiveUpPartition: giveUpPartition,
+  RestoreTier: restoreTier,
   HoldCommits: holdCommits,
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,

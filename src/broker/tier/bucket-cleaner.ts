@@ -4,6 +4,7 @@
  * the objects since then. See docs/internals/tiered-storage.md.
  */
 import type { TierUpdate } from "../../controller/coordination/admin-command-types.js";
+import { hasBucket } from "../../controller/metadata/image-implementation.js";
 import type { TierTable } from "../../controller/metadata/tier-table.js";
 import { toHex } from "../../platform/base/bytes.js";
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
@@ -25,13 +26,15 @@ const COMMIT_MS = 5_000;
 
 type Parts = Pick<ReplicaManagerParts, "nodeId" | "coordination" | "settings">;
 
+const claimPath = (prefix: string) => `${prefix.slice(0, prefix.indexOf("/"))}/claims/`;
+
 /** The directories of claims: this cluster's, and those of the clusters from which it has restored topics. */
 function claimPaths({ topics, tombstones }: TierTable): ReadonlySet<string> {
   const prefixes = [
     ...Array.from(topics.values(), ({ prefix }) => prefix),
     ...Array.from(tombstones.entries(), ([key]) => key),
   ];
-  return new Set(prefixes.map((prefix) => `${prefix.slice(0, prefix.indexOf("/"))}/claims/`));
+  return new Set(prefixes.map(claimPath));
 }
 
 const claimOf = (key: string) => key.slice(key.lastIndexOf("/") + 1);
@@ -63,7 +66,7 @@ export class BucketCleaner {
     const wasActive = this.#isActive;
     this.#isActive =
       image.tiers.topics.size + image.tiers.tombstones.size > 0 &&
-      image.brokers().find(({ fenced, hasBucket }) => !fenced && hasBucket)?.id === nodeId;
+      image.brokers().find((broker) => !broker.fenced && hasBucket(broker))?.id === nodeId;
     if (this.#isActive === wasActive) return;
     this.#history = [];
     this.foreignClaims = [];
@@ -71,9 +74,19 @@ export class BucketCleaner {
     if (this.#isActive) this.#task.hurry();
   }
 
+  /** @throws ObjectStoreError */
+  async findForeignClaims(): Promise<readonly string[]> {
+    return this.#foreign(await this.#listClaims());
+  }
+
+  /** Suspends deletion on whichever broker is the cleaner, with a claim of no cluster. @throws ObjectStoreError */
+  suspend(prefix: string): Promise<void> {
+    return this.bucket.put(claimPath(prefix) + "0".repeat(16), new TextEncoder().encode("kontiki tier restore"));
+  }
+
   /** Resumes deletion after a full delay, unless the other cluster is still running. @throws ObjectStoreError */
   async removeForeignClaims(): Promise<readonly string[]> {
-    const foreign = this.#foreign(await this.#listClaims());
+    const foreign = await this.findForeignClaims();
     for (const key of foreign) await this.bucket.remove(key);
     this.foreignClaims = [];
     this.#history = [];

@@ -140,8 +140,8 @@ export class TieredPartition implements BlockSource {
       partitionCount: topic?.partitionCount ?? 0,
       replicationFactor: state == null ? 0 : replicationFactor(state),
       settings: [...image.config("topic", name)].filter(([setting]) => !setting.endsWith(".throttled.replicas")),
-      retentionMs: rules.log.retentionMs,
-      retentionBytes: rules.log.retentionBytes,
+      retentionMs: rules.log.cleanupDelete ? rules.log.retentionMs : -1,
+      retentionBytes: rules.log.cleanupDelete ? rules.log.retentionBytes : -1,
     };
   }
 

@@ -43,6 +43,7 @@ export interface TierParts extends Pick<
 export class TieredStorage implements Tier {
   readonly bucket: Bucket;
   readonly cleaner: BucketCleaner;
+  isClosed = false;
   readonly #blocks: BlockCache;
   readonly #partitions = new Map<Replica, { readonly partition: TieredPartition; readonly unwatch: () => void }>();
   readonly #changed = new Set<TieredPartition>();
@@ -173,6 +174,7 @@ export class TieredStorage implements Tier {
 
   /** Does not wait for the bucket. An unfinished upload leaves orphans. */
   async close(): Promise<void> {
+    this.isClosed = true;
     for (const replica of this.#partitions.keys()) this.forget(replica);
     this.cleaner.close();
     this.bucket.close();

@@ -65,6 +65,16 @@ export type AdminCommand =
       readonly firstNewOffset: number;
     }
   | { readonly kind: "update-tier"; readonly update: TierUpdate }
+  /** Creates a topic on an existing prefix, with one row for each partition. */
+  | (Restoring & {
+      readonly kind: "restore-tiered-topic";
+      readonly topic: Omit<NewTopic, "partitions" | "assignments">;
+      readonly prefix: string;
+      readonly rows: readonly TierRow[];
+      readonly validateOnly: boolean;
+    })
+  /** Commits a row from another history of the metadata, and starts a leader epoch above those of that history. */
+  | (Restoring & { readonly kind: "adopt-manifest"; readonly update: Extract<TierUpdate, { op: "manifest" }> })
   /** Removes a broker permanently, so that it is assigned no more replicas. */
   | { readonly kind: "unregister-broker"; readonly broker: NodeId }
   /** Raises the level immediately, or fails if any node does not support it. See feature-upgrade.ts. */
@@ -83,6 +93,12 @@ export type RowUpdate =
   | { readonly op: "start"; readonly start: number }
   /** Compare-and-set: `replaces` is the current generation. */
   | { readonly op: "manifest"; readonly replaces: number; readonly row: TierRow };
+
+interface Restoring {
+  readonly broker: NodeId;
+  /** The restored records have only lower producer ids. */
+  readonly nextProducerId: bigint;
+}
 
 export interface TierLeader {
   readonly topicId: Uuid;

@@ -235,6 +235,8 @@ const COMMANDS: { readonly [kind in (AdminCommand | VoterCommand)["kind"]]: true
   "unregister-broker": true,
   "give-up": true,
   "update-tier": true,
+  "restore-tiered-topic": true,
+  "adopt-manifest": true,
   "raise-feature-level": true,
   "add-voter": true,
   "remove-voter": true,

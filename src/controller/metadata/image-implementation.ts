@@ -15,6 +15,8 @@ export interface BrokerState extends BrokerImage {
   readonly features: { readonly min: number; readonly max: number; readonly hasBucket?: true };
 }
 
+export const hasBucket = (broker: BrokerState): boolean => (broker.hasBucket ?? broker.features.hasBucket) === true;
+
 interface Parts {
   readonly position: Position;
   readonly clusterId: string;

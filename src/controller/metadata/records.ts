@@ -26,7 +26,7 @@ import type { TierChange } from "./tier-table.js";
  */
 export const FEATURE_LEVEL = 7;
 
-/** The level of a new or upgraded cluster. Only the first tiered topic raises it further, and so prevents a rollback. */
+/** The level of a new or upgraded cluster. Only the first tiered topic raises it further. */
 export const DEFAULT_FEATURE_LEVEL = 6;
 
 /** From this level on, the records of share groups and streams groups may be written. */

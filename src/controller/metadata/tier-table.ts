@@ -64,6 +64,15 @@ export type TierChange =
 /** The first name of a cluster's keys. A cluster id can be any text. */
 export const clusterKeyOf = (clusterId: string): string => clusterId.replace(/[^\w-]/g, "_").slice(0, 100);
 
+/** Keeps a prefix within the file name limit of a directory that serves as the bucket. */
+export const NAME_IN_PREFIX_MAX = 100;
+
+/** The topic that uses the prefix, or null. */
+export function topicIdAt({ topics }: TierTable, prefix: string): Uuid | null {
+  for (const [id, tier] of topics.entries()) if (tier.prefix === prefix) return id as Uuid;
+  return null;
+}
+
 export const rowOf = ({ rows }: TopicTier, partition: number): TierRow => rows.get(String(partition)) ?? EMPTY_ROW;
 
 /** The first offset that is neither uploaded nor deleted. */

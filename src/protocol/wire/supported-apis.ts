@@ -129,6 +129,7 @@ import { CallRegistryRequest, CallRegistryResponse } from "./internal/schema-reg
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-inflight-share-records.js";
 import { DismissGivenUpRequest, DismissGivenUpResponse } from "./internal/undeliverable-share-record-counts.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
+import { RestoreTierRequest, RestoreTierResponse } from "./internal/restore-tier-api.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/force-partition-recovery-api.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow-requests.js";
 import type { Infer, Input, Message } from "./message-declaration-dsl.js";
@@ -220,6 +221,7 @@ const OWN_APIS = [
   api("AppendCopied", AppendCopiedRequest, AppendCopiedResponse),
   api("ReplaceLogDir", ReplaceLogDirRequest, ReplaceLogDirResponse),
   api("GiveUpPartition", GiveUpPartitionRequest, GiveUpPartitionResponse),
+  api("RestoreTier", RestoreTierRequest, RestoreTierResponse),
   api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),

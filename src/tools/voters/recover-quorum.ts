@@ -17,7 +17,7 @@ export interface RecoverOptions extends Where {
 
 /** @throws UserError */
 export async function recover(world: World, options: RecoverOptions, ask: Ask): Promise<CommandResult> {
-  const { survivor, goOnAlone } = await openQuorumData(world, options);
+  const { survivor, mayBeTiered, goOnAlone } = await openQuorumData(world, options);
   const { nodeId, clusterId } = survivor.identity;
   const data = {
     cluster: clusterId,
@@ -37,6 +37,10 @@ export async function recover(world: World, options: RecoverOptions, ask: Ask): 
     `node ${nodeId} is now the only voter. A copy of its former log is in ${copy}`,
     'start this node, then the other controllers, each with an empty disk or a disk that you compared with --dry-run. They join as learners; "kontiki voters set 0-2", with their ids, makes them voters',
   ];
+  if (mayBeTiered)
+    next.push(
+      'if the cluster has tiered topics, run "kontiki tier restore" before you start producers, and then "kontiki tier claim"',
+    );
   return { text: next.join("\n"), data: { ...data, changed: true, copy } };
 }
 

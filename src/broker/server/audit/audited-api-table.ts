@@ -35,6 +35,7 @@ export const AUDIT_RULES: { readonly [Api in AnyApi]: Rule<Api> | Exemption } = 
   ElectLeaders: topics.electLeaders,
   WriteTxnMarkers: topics.writeTxnMarkers,
   GiveUpPartition: topics.giveUpPartition,
+  RestoreTier: topics.restoreTier,
   AlterConfigs: alterConfigs("replace"),
   IncrementalAlterConfigs: alterConfigs("incremental"),
   OffsetCommit: groups.offsetCommit,

@@ -127,3 +127,12 @@ export const giveUpPartition: Rule<"GiveUpPartition"> = (request) => {
   const result = corruptOffsets > 0 ? partialResultOf : resultOf;
   return (response) => [{ resource: `topic:${topic}`, ...result(response.errorCode), after }];
 };
+
+export const restoreTier: Rule<"RestoreTier"> = ({ operation, validateOnly, topic, prefix, partition }) => {
+  if (operation === "list" || operation === "inspect" || (validateOnly && operation !== "repair")) return null;
+  const change =
+    operation === "claim"
+      ? { resource: `cluster:${CLUSTER}`, after: { operation } }
+      : { resource: `topic:${topic}`, after: { operation, prefix, ...(operation === "repair" && { partition }) } };
+  return (response) => [{ ...change, ...resultOf(response.errorCode) }];
+};

@@ -9,6 +9,7 @@ import { decideFeatureUpgrade } from "./feature-upgrade.js";
 import { decideGiveUp } from "./accept-data-loss.js";
 import { decideReassignments } from "./reassign.js";
 import { decideAlterSecurity } from "./security.js";
+import { decideAdoptManifest, decideRestoreTopic } from "./tier-restore.js";
 import { decideTierUpdate } from "./tier-updates.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";
 import { decideUnregister } from "./broker-lifecycle-records.js";
@@ -38,6 +39,10 @@ export function decideAdmin(
       return decideUnregister(image, command.broker, context);
     case "update-tier":
       return decideTierUpdate(image, command.update);
+    case "restore-tiered-topic":
+      return decideRestoreTopic(image, command, context);
+    case "adopt-manifest":
+      return decideAdoptManifest(image, command);
     case "give-up":
       return decideGiveUp(image, command, context);
     case "raise-feature-level":

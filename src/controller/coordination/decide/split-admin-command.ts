@@ -58,6 +58,8 @@ export function splitAdminCommand(command: AdminCommand): readonly Piece[] {
         : cut(command.partitions, partitionKey, (partitions) => ({ ...command, partitions }));
     case "give-up":
     case "update-tier":
+    case "restore-tiered-topic":
+    case "adopt-manifest":
     case "unregister-broker":
     case "raise-feature-level":
       return [whole(command)];

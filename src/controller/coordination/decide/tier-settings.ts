@@ -1,17 +1,15 @@
 /** Validates the settings of tiered topics, and derives the tier changes to commit with `remote.storage.enable`. */
-import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { ClusterImage } from "../../metadata/image-implementation.js";
+import { named } from "../../../platform/format/lists.js";
+import { type ClusterImage, hasBucket } from "../../metadata/image-implementation.js";
 import { listOf } from "../../metadata/parse-setting-value.js";
 import { TIERED_STORAGE_LEVEL, type MetadataRecord } from "../../metadata/records.js";
-import { clusterKeyOf } from "../../metadata/tier-table.js";
+import { clusterKeyOf, NAME_IN_PREFIX_MAX } from "../../metadata/tier-table.js";
 import { isInternalTopic, SCHEMAS_TOPIC } from "../../metadata/topic-name.js";
 import { topicSettingText, type TopicSettingName } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
 import { olderNodes, rise } from "./feature-upgrade.js";
 
 const ENABLE = "remote.storage.enable";
-/** Keeps a prefix within the file name limit of a directory that serves as the bucket. */
-const NAME_IN_PREFIX_MAX = 100;
 const UNLIMITED = -1;
 const SAME_AS_RETENTION = -2;
 
@@ -48,15 +46,12 @@ function obstacleToEnabling(image: ClusterImage, topic: string, context: DecideC
     return `${ENABLE}: tiered storage is not supported in ZooKeeper mode: convert the cluster to Raft mode first`;
   if (isInternalTopic(topic) || topic === SCHEMAS_TOPIC)
     return `${ENABLE}: ${topic} cannot be tiered, because brokers must be able to load it without the bucket`;
-  const named = (noun: string, ids: readonly NodeId[]) => `${noun}${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
   const orUnregister = 'remove a permanently lost broker with "kontiki brokers unregister ID"';
   const older =
     image.featureLevel < TIERED_STORAGE_LEVEL ? olderNodes(image, context.controllers(), TIERED_STORAGE_LEVEL) : [];
   if (older.length > 0)
     return `${ENABLE}: not all nodes are known to support tiered storage: upgrade and start ${named("node", older)}; ${orUnregister}`;
-  const lacking = image
-    .brokers()
-    .flatMap((one) => (one.unregistered === true || (one.hasBucket ?? one.features.hasBucket) === true ? [] : one.id));
+  const lacking = image.brokers().flatMap((one) => (one.unregistered === true || hasBucket(one) ? [] : one.id));
   return lacking.length > 0
     ? `${ENABLE}: tiered storage requires remote.log.storage.url on every broker: set it and restart ${named("broker", lacking)}; ${orUnregister}`
     : null;

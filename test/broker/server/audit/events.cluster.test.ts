@@ -282,6 +282,8 @@ test("each remaining kind of denied change is logged once", async () => {
   await deny("ElectLeaders", "cluster:kafka-cluster", { topicPartitions: null });
   await deny("WriteTxnMarkers", "producer:0", { markers: [{ topics: [{ name, partitionIndexes: [0] }] }] });
   await deny("GiveUpPartition", "topic:orders", { topic: name, partitionEpoch: 0 });
+  await deny("RestoreTier", "topic:orders", { operation: "create", topic: name });
+  await deny("RestoreTier", "cluster:kafka-cluster", { operation: "claim" });
   await deny("OffsetDelete", "group:g", { groupId, topics: [{ name, partitions }] });
   await deny("DeleteGroups", "group:g", { groupsNames: [groupId] });
   await deny("LeaveGroup", "group:g", { groupId, members: [{ groupInstanceId: "i" }] });

@@ -1,0 +1,82 @@
+/**
+ * RestoreTier, version 0 (Kontiki-specific): the steps of `kontiki tier`. Only its leader inspects or repairs an
+ * existing partition.
+ *
+ * Needs ALTER on the cluster.
+ */
+import { PARTITIONS_MAX } from "../../../controller/coordination/decide/topics.js";
+import { topicIdAt } from "../../../controller/metadata/tier-table.js";
+import { NO_UUID } from "../../../platform/base/branded-id-types.js";
+import type { TierReports } from "../../../protocol/wire/internal/restore-tier-reports.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import type { RestoreTierRequest } from "../../../protocol/wire/internal/restore-tier-api.js";
+import { storeError } from "../../tier/bucket.js";
+import { parseKey } from "../../tier/object-formats.js";
+import { RemoteLog } from "../../tier/remote-log.js";
+import { inspectPartition, repairPartition } from "../../tier/restore/repair-partition.js";
+import { restoreTopic } from "../../tier/restore/restore-topic.js";
+import { listPrefixes, nameInPrefix } from "../../tier/restore/search-bucket.js";
+import { DONE, resultAt, type Outcome } from "../admin-handler-helpers.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
+import { handler } from "../api-handler-wrapper.js";
+import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
+
+type Reported = Outcome & { readonly report?: TierReports[keyof TierReports] };
+
+const INVALID: Outcome = { error: "INVALID_REQUEST", message: "invalid operation, prefix, partition or manifest" };
+const NOT_LEADER: Outcome = { error: "NOT_LEADER_OR_FOLLOWER", message: null };
+const TOO_OLD: Outcome = {
+  error: "UNSUPPORTED_VERSION",
+  message: "the active controller runs an older build: upgrade all nodes first",
+};
+const CHANGED: Outcome = {
+  error: "POLICY_VIOLATION",
+  message: "the partition has changed, or the controller did not respond: stop the producers, and repeat the command",
+};
+
+export const restoreTier = handler("RestoreTier", async (services, request, context) => {
+  if (!context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
+  const outcome = await run(services, request).catch((error: unknown): Reported => ({
+    error: "POLICY_VIOLATION",
+    message: storeError(error).message,
+  }));
+  return { body: { ...errorFields(outcome), report: Buffer.from(JSON.stringify(outcome.report ?? null)) } };
+});
+
+async function run(services: BrokerServices, request: RestoreTierRequest): Promise<Reported> {
+  const { tier, coordination } = services;
+  const { operation, prefix, manifests, validateOnly } = request;
+  if (operation === "list")
+    return { ...DONE, report: await listPrefixes(tier.bucket, coordination.image, request.after) };
+  if (operation === "claim")
+    return {
+      ...DONE,
+      report: await (validateOnly ? tier.cleaner.findForeignClaims() : tier.cleaner.removeForeignClaims()),
+    };
+  const ids = manifests.filter((id) => id !== "");
+  if (nameInPrefix(prefix) === null || ids.some((id) => parseKey(`${prefix}/0/${id}.manifest`) === null))
+    return INVALID;
+  if (operation !== "create") return await runOnPartition(services, request, ids[0]);
+  if (ids.length === 0 || manifests.length > PARTITIONS_MAX) return INVALID;
+  const { reply, report } = await restoreTopic(tier, request);
+  return { ...resultAt(reply, 0, TOO_OLD), report };
+}
+
+async function runOnPartition(
+  { tier, replicas, coordination: { image } }: BrokerServices,
+  { operation, prefix, topic, partition }: RestoreTierRequest,
+  manifest: string | undefined,
+): Promise<Reported> {
+  if (partition < 0) return INVALID;
+  const remote = new RemoteLog(tier.bucket, prefix, partition);
+  const topicId = topicIdAt(image.tiers, prefix) ?? NO_UUID;
+  const leader = replicas.replica(topicId, partition) ?? null;
+  const role = leader?.role;
+  if (image.topicById(topicId)?.partition(partition) != null && role?.name !== "leader") return NOT_LEADER;
+  if (operation === "inspect") {
+    const report = { partition, ...(await inspectPartition(tier, remote, leader)) };
+    return leader?.role === role ? { ...DONE, report } : NOT_LEADER;
+  }
+  if (operation !== "repair" || leader?.topic !== topic || manifest === undefined) return INVALID;
+  return (await repairPartition(tier, remote, leader, manifest)) ? DONE : CHANGED;
+}

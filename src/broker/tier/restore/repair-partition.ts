@@ -1,0 +1,151 @@
+/** Compares a partition with the bucket, and lets its leader adopt a manifest that the metadata has lost. */
+import { EMPTY_ROW, hasRecords, pendingFrom, type TierRow } from "../../../controller/metadata/tier-table.js";
+import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
+import { concatBytes } from "../../../platform/base/bytes.js";
+import { within } from "../../../platform/world/promise-timeout.js";
+import type { StoredPartition } from "../../../protocol/wire/internal/restore-tier-reports.js";
+import { divergesFrom } from "../../replication/leader/align-with-tier.js";
+import { isCorruption, readIntact } from "../../replication/leader/corrupt-batch-read-handling.js";
+import type { Replica } from "../../replication/replica.js";
+import { decodeDocument, type Manifest } from "../object-formats.js";
+import type { RemoteLog } from "../remote-log.js";
+import { headersOf } from "../select-batches.js";
+import type { TieredStorage } from "../tiered-storage.js";
+import { restoredState, writeRestored } from "./restored-manifest.js";
+import { bestManifest, unlessLost } from "./search-bucket.js";
+
+const COMMIT = { attemptMs: 5_000, retryMs: 250, reportMs: 20_000 };
+
+const currentRow = (leader: Replica | null) => leader?.tier?.row ?? EMPTY_ROW;
+
+/** @param leader null if the cluster does not have the partition. @throws ObjectStoreError */
+export async function inspectPartition(
+  tier: TieredStorage,
+  remote: RemoteLog,
+  leader: Replica | null,
+): Promise<Omit<StoredPartition, "partition">> {
+  const own = currentRow(leader);
+  const { manifest, problems } = await bestManifest(remote, own.end);
+  const row = manifest?.row ?? own;
+  const state =
+    leader === null ? "absent" : manifest === null ? "current" : await compare(tier, remote, leader, manifest);
+  const restarts = state !== "current" && (leader?.log.end ?? 0) < row.end;
+  return {
+    state,
+    manifest: row.manifest,
+    start: Math.max(own.start, row.start),
+    end: row.end,
+    bytes: row.bytes,
+    described: manifest && {
+      name: manifest.topic.name,
+      partitionCount: manifest.topic.partitionCount,
+      writtenMs: manifest.writtenMs,
+    },
+    partialTransactions: restarts ? (await restoredState(remote, row)).openCount : 0,
+    problems: state === "current" && !hasRecords(own) ? [] : problems,
+  };
+}
+
+async function compare(tier: TieredStorage, remote: RemoteLog, leader: Replica, stored: Manifest) {
+  const { log } = leader;
+  const { end } = stored.row;
+  const row = currentRow(leader);
+  // The cache may still have a manifest that another cluster has deleted.
+  const key = remote.key(row.manifest ?? "", "manifest");
+  const isLost =
+    hasRecords(row) && (await unlessLost(remote.bucket.get(key, (bytes) => decodeDocument(key, bytes)))) === null;
+  if (!isLost && end <= pendingFrom(row)) return "current";
+  if (!(await sharesHistory(tier, remote, leader, stored))) return "diverged";
+  // The leader uploads local records by itself. The manifest may even be its own, and about to be committed.
+  return !isLost && log.start <= pendingFrom(currentRow(leader)) && end <= log.end ? "current" : "behind";
+}
+
+/**
+ * Whether the partition has the manifest's records, as far as both reach. Epochs cannot prove that, because a cluster
+ * that was rolled back repeats them. Histories never rejoin, so it suffices to compare the last common batch.
+ */
+async function sharesHistory(tier: TieredStorage, remote: RemoteLog, leader: Replica, stored: Manifest) {
+  const { log } = leader;
+  const row = currentRow(leader);
+  const at = Math.min(log.end, stored.row.end) - 1;
+  if (divergesFrom(log, stored.row)) return false;
+  if (at < stored.row.start) {
+    // The manifest's history has deleted these offsets. Records that are newer than the manifest are not among them.
+    const uploadedMs = (await unlessLost(remote.manifest(row)))?.segments.at(-1)?.appendedMs ?? 0;
+    return (log.segments.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? uploadedMs) <= stored.writtenMs;
+  }
+  const isLocal = at >= log.start;
+  const own = isLocal ? await localBatch(tier, leader, at) : await unlessLost(uploadedBatch(remote, row, at));
+  return own === null ? !isLocal : own === (await uploadedBatch(remote, stored.row, at));
+}
+
+function fingerprint(batches: Uint8Array, at: number): string | null {
+  for (const [{ baseOffset, lastOffset, crc }] of headersOf(batches))
+    if (lastOffset >= at) return `${baseOffset} ${crc}`;
+  return null;
+}
+
+async function uploadedBatch(remote: RemoteLog, row: TierRow, at: number): Promise<string | null> {
+  const { value: block } = await remote.blocks(row, ({ next }) => next > at).next();
+  return block === undefined ? null : fingerprint((await remote.download(block)).batches, at);
+}
+
+async function localBatch({ world, parts }: TieredStorage, leader: Replica, at: number): Promise<string | null> {
+  const { log } = leader;
+  const from = offset(at);
+  const reading = async () => {
+    const plan = log.plan(from, { maxBytes: 1, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
+    return await readIntact(world, leader, { ...plan, fromDisk: true }, { from, isolated: true });
+  };
+  if (leader.role.name !== "leader" || at >= log.writtenEnd) return null;
+  const read = await parts.directories.attend(log, reading()).catch((error: unknown) => {
+    if (isCorruption(error)) return null;
+    throw error;
+  });
+  if (read === null || typeof read === "string") return null;
+  const found = fingerprint(concatBytes(read.parts), at);
+  read.release();
+  return found;
+}
+
+/** @returns false if the partition has changed, or the outcome is unknown. @throws ObjectStoreError */
+export async function repairPartition(tier: TieredStorage, remote: RemoteLog, leader: Replica, id: string) {
+  const {
+    world,
+    parts: { coordination, nodeId: broker },
+  } = tier;
+  const { topicId, partition, epoch: leaderEpoch, role, log } = leader;
+  const [comparedEnd, replaces] = [log.end, currentRow(leader).generation];
+  const manifest = await remote.read(id, "manifest");
+  const state = await compare(tier, remote, leader, manifest);
+  if (state !== "behind") return state === "current";
+  // The cleaner works from older rows, which do not reference the adopted objects.
+  await tier.cleaner.suspend(remote.prefix);
+  const row = await writeRestored(remote, manifest, replaces);
+  if (leader.role !== role || leader.busy || (comparedEnd < row.end && log.end !== comparedEnd)) return false;
+
+  // A shorter log restarts at the manifest's end, so it must accept no record while the adoption can still commit.
+  leader.goOffline(leaderEpoch as Epoch);
+  const update = {
+    op: "manifest",
+    topicId,
+    partition,
+    leaderEpoch,
+    leader: broker,
+    prefix: remote.prefix,
+    replaces,
+    row,
+  } as const;
+  const command = { kind: "adopt-manifest", update, broker, nextProducerId: manifest.nextProducerId } as const;
+  const isPending = () =>
+    !tier.isClosed && coordination.image.topicById(topicId)?.partition(partition)?.leaderEpoch === leaderEpoch;
+  const committing = leader.exclusively(async () => {
+    while (isPending()) {
+      await coordination.admin(command, COMMIT.attemptMs);
+      if (isPending()) await world.clock.sleep(COMMIT.retryMs);
+    }
+  });
+  world.own(committing, "adopting a manifest");
+  await within(world.clock, COMMIT.reportMs, committing, undefined);
+  return currentRow(leader).manifest === row.manifest;
+}

@@ -1,0 +1,53 @@
+/** `kontiki tier`. */
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { TierSession } from "../../tools/tier/inspect-bucket.js";
+import type { TierRestoreOptions } from "../../tools/tier/restore-tiered-topics.js";
+import { confirmation } from "../output/confirm.js";
+import { withProgress } from "../output/progress-line.js";
+import { type Command, replicaCount } from "../shared-command-helpers.js";
+import { settings } from "./topics.js";
+
+async function inSession<T>(client: KafkaClient, work: (session: TierSession & { end(): void }) => Promise<T>) {
+  const { withClusterClient } = await import("../../client/cluster/cluster-client.js");
+  return withProgress((line) => withClusterClient(client, (cluster) => work({ ...line, cluster })));
+}
+
+export function tierCommands(program: Command): void {
+  const tier = program.command("tier").description("Recover tiered topics from the bucket");
+
+  tier
+    .command("restore [topics...]")
+    .summary("Rebuild or repair tiered topics from the bucket")
+    .description(
+      "Create tiered topics from the objects under the brokers' remote.log.storage.url, without copying records. An existing topic whose metadata was rolled back adopts the bucket's newer records. The default is all topics.",
+    )
+    .option("--from <prefix>", "Cluster id or topic prefix in the bucket, if several match")
+    .option("--as <name>", "Create a single topic under this name")
+    .option("--replicas <count>", "Replication factor of created topics (default: as stored)", replicaCount)
+    .option("--config <name=value>", "Setting of created topics, instead of the stored one; repeatable", settings)
+    .option("--allow-missing", "Restore topics even if objects are missing or corrupt")
+    .option("--dry-run", "Only show what can be restored")
+    .examples("kontiki tier restore --dry-run", "kontiki tier restore orders --config retention.ms=-1")
+    .onCluster("write", async (client, topics: readonly string[], options: TierRestoreOptions) => {
+      const { restoreTieredTopics } = await import("../../tools/tier/restore-tiered-topics.js");
+      return inSession(client, (session) => restoreTieredTopics(session, topics, options));
+    });
+
+  tier
+    .command("claim")
+    .summary("Resume deletion after a restore or a clone")
+    .description(
+      "Make this cluster the only owner of its objects in the bucket. Nothing is deleted there while a clone, or the cluster from before a recovery, has a claim on them.",
+    )
+    .option("--discard", "Continue even if the bucket has records that this cluster lacks")
+    .option("--dry-run", "Only show the consequences")
+    .option("--yes", "Do not ask for confirmation")
+    .examples("kontiki tier claim --dry-run")
+    .onCluster("write", async (client, given: { discard?: boolean; dryRun?: boolean; yes?: boolean }) => {
+      const { claimBucket } = await import("../../tools/tier/claim-bucket.js");
+      return inSession(client, (session) => {
+        const ask = (text: string) => (session.end(), confirmation(given.yes)(text));
+        return claimBucket(session, given.discard === true, given.dryRun === true ? null : ask);
+      });
+    });
+}

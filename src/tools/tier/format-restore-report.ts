@@ -1,0 +1,71 @@
+/** Formats the result of `kontiki tier restore`. */
+import { counted } from "../../platform/base/plurals.js";
+import { table } from "../../platform/base/terminal-table.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
+import { timeText } from "../../platform/format/times.js";
+import type { StoredPartition, TierReports } from "../../protocol/wire/internal/restore-tier-reports.js";
+
+/** Plain data: `--json` prints it. */
+export interface RestoredTopic {
+  topic: string;
+  readonly prefix: string;
+  /** What was done, or what a dry run would do. */
+  action: "none" | "create" | "repair";
+  created?: TierReports["create"];
+  partitions: readonly StoredPartition[];
+  readonly errors: string[];
+}
+
+const NOT_RESTORED: readonly string[] = [
+  "The bucket does not have:",
+  "  - records from each END onward. Unless a broker still has them, new records reuse their offsets",
+  "  - the rest of transactions that continued after an END, or in another topic",
+  '  - groups and their offsets, users, ACLs, quotas, schemas and untiered topics: see "kontiki restore --help"',
+];
+
+export function repairObstacles({ topic, partitions }: RestoredTopic): readonly string[] {
+  const diverged = partitions.flatMap(({ state, partition }) => (state === "diverged" ? partition : []));
+  const obstacles: string[] = [];
+  if (diverged.length > 0)
+    obstacles.push(
+      `cannot repair ${named("partition", diverged)}: this cluster has acknowledged other records at offsets that the bucket has. To read the bucket's records, restore the topic into a new cluster. To discard them, run "kontiki tier claim --discard"`,
+    );
+  if (partitions.some(({ state }) => state === "absent"))
+    obstacles.push(
+      `the bucket has more partitions than the topic: run "kontiki topics alter ${topic} --partitions ${partitions.length}", and repeat the command`,
+    );
+  return obstacles;
+}
+
+function topicText({ topic, prefix, action, created, partitions, errors }: RestoredTopic, dryRun: boolean): string {
+  const done = `${dryRun ? "would be " : ""}${action === "create" ? "created" : "repaired"} from ${prefix}`;
+  const rows = partitions.map(({ partition, state, start, end, bytes, described }) => [
+    ...[partition, state, start, end, sizeText(bytes)],
+    described === null ? "-" : timeText(described.writtenMs),
+  ]);
+  const isCurrent = partitions.every(({ state }) => state === "current");
+  const settings = Object.entries(created?.settings ?? {}).map((setting) => setting.join("="));
+  return [
+    `${topic}: ${action !== "none" ? done : errors.length === 0 ? "nothing to restore" : "not restored"}`,
+    ...(created === undefined ? [] : [`${counted(created.replicas, "replica")}, ${settings.join(", ")}`]),
+    ...(isCurrent ? [] : [table(["PARTITION", "WAS", "START", "END", "SIZE", "WRITTEN"], rows)]),
+    ...partitions.flatMap(({ partition, problems, partialTransactions: count }) =>
+      [...problems, ...(count === 0 ? [] : [`${counted(count, "transaction")} continued after END`])].map(
+        (line) => `partition ${partition}: ${line}`,
+      ),
+    ),
+    ...errors.map((error) => `error: ${error}`),
+  ].join("\n");
+}
+
+export function restoreText(topics: readonly RestoredTopic[], dryRun: boolean): string {
+  const changes = topics.some(({ action }) => action !== "none");
+  return [
+    ...topics.map((topic) => topicText(topic, dryRun)),
+    ...(changes ? [NOT_RESTORED.join("\n")] : []),
+    changes && !dryRun
+      ? 'Restart the producers. Once no other cluster uses these objects, run "kontiki tier claim" to resume deletion.'
+      : "nothing was changed",
+  ].join("\n\n");
+}

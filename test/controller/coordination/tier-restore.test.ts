@@ -1,0 +1,62 @@
+import { expect, test } from "vitest";
+import { batchesAfterRecovery } from "../../../src/controller/coordination/decide/after-quorum-recovery.js";
+import { EMPTY_ROW } from "../../../src/controller/metadata/tier-table.js";
+import { assert } from "../../../src/platform/base/assert.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { newTopic, TierModel } from "./tier-model.js";
+
+const row = { ...EMPTY_ROW, end: 10, generation: 5, manifest: "m", lastEpoch: 6, leaderEpoch: 7 };
+const [prefix, broker] = ["old/a-x", nodeId(1)];
+
+function restore(model: TierModel, name: string, validateOnly = false): void {
+  const fields = { prefix, broker, rows: [row, EMPTY_ROW], nextProducerId: 5_000n, validateOnly };
+  model.run({ kind: "restore-tiered-topic", topic: newTopic(name, {}), ...fields });
+}
+
+test("a restored topic starts above the stored epochs and producer ids, and is alone on its prefix", () => {
+  const model = new TierModel();
+  restore(model, "a", true);
+  expect(model.image.featureLevel).toBe(6);
+  restore(model, "a");
+  expect([0, 1].map((i) => model.image.topic("a")?.partition(i)?.leaderEpoch)).toEqual([8, 0]);
+  expect([model.image.featureLevel, model.image.nextProducerId, model.tier("a")?.prefix]).toEqual([7, 5_000n, prefix]);
+  restore(model, "shared");
+  model.run({ kind: "delete-topics", topics: [{ name: "a", id: null }] });
+  restore(model, "tombstoned");
+  expect([...model.image.topics()]).toEqual([]);
+});
+
+test("an adoption ends the leader epoch exactly once, even if its row is rejected", () => {
+  const model = new TierModel();
+  restore(model, "a");
+  const state = () => model.image.topic("a")?.partition(0);
+  const adopt = (leaderEpoch: number, replaces: number) => {
+    const p = state();
+    assert(p?.leader != null, "the partition has a leader");
+    const from = { topicId: p.topicId, partition: 0, prefix, leader: p.leader, leaderEpoch };
+    const update = {
+      op: "manifest",
+      ...from,
+      replaces,
+      row: { ...row, generation: 9, end: 20, leaderEpoch: 30 },
+    } as const;
+    model.run({ kind: "adopt-manifest", update, broker, nextProducerId: 0n });
+    return [state()?.leaderEpoch, model.tier("a")?.rows.get("0")?.end];
+  };
+  expect([adopt(8, 4), adopt(8, 5), adopt(31, 5)]).toEqual([
+    [31, 10],
+    [31, 10],
+    [32, 20],
+  ]);
+});
+
+test("leader epochs skip ahead once per quorum recovery", () => {
+  const model = new TierModel();
+  model.create("a", {}, 10_000);
+  model.create("b", {});
+  const epochs = [0, 1, 1, 2].map((recoveries) => {
+    for (const records of batchesAfterRecovery(model.image, recoveries)) model.commit(records);
+    return ["a", "b"].map((name) => model.image.topic(name)?.partition(0)?.leaderEpoch);
+  });
+  expect(epochs).toEqual([0, 100_000, 100_000, 200_000].map((epoch) => [epoch, epoch]));
+});

@@ -1,0 +1,112 @@
+/** Recovery of tiered topics in simulated time: long histories, races and lost replicas. */
+import { expect, test, vi } from "vitest";
+import { askTier } from "../../../src/client/admin/tier-restore.js";
+import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { giveUp } from "../../../src/tools/give-up/accept-partition-data-loss.js";
+import { restoreTieredTopics, type TierRestoreOptions } from "../../../src/tools/tier/restore-tiered-topics.js";
+import { DELAY_MS, range, T0, TieredStage } from "../../broker/tier/tiered-stage.js";
+
+type Objects = readonly (readonly [string, Uint8Array])[];
+
+const restore = (stage: TieredStage, options: TierRestoreOptions = {}) =>
+  stage.withClient(1, (client) =>
+    withClusterClient(client, (cluster) => restoreTieredTopics({ cluster, show: () => undefined }, [], options)),
+  );
+
+function upload({ bucket }: TieredStage, objects: Objects = []): void {
+  for (const [key, bytes] of objects) bucket.objects.set(key, bytes);
+}
+
+/** A cluster without topics. `histories` has another cluster's objects, but no claims, after each number of writes. */
+async function afterLoss(writes: readonly number[], bytes = 1_000) {
+  const lost = await TieredStage.make();
+  const histories: Objects[] = [];
+  for (const count of writes) {
+    await lost.write(count, { bytes });
+    await lost.offloaded();
+    histories.push([...lost.bucket.objects].filter(([key]) => !key.includes("/claims/")));
+  }
+  await lost.end();
+  const stage = await TieredStage.make({ "remote.storage.enable": "false" });
+  await stage.admin({ kind: "delete-topics", topics: [{ name: "t", id: null }] });
+  upload(stage, histories[0]);
+  return { stage, histories };
+}
+
+test("a history with pages and more objects than one listing is verified and restored", async () => {
+  const { stage, histories } = await afterLoss([521], 3_000);
+  upload(
+    stage,
+    range(0, 1_001).map((i) => [`!unrelated/${i}`, new Uint8Array(1)]),
+  );
+  for (const kind of [".page", ".index", ".state", ".manifest"]) {
+    const key = stage.keys(kind).at(-1) ?? "";
+    if (kind === ".index") stage.bucket.objects.delete(key);
+    else stage.bucket.objects.set(key, new Uint8Array(9));
+    await stage.stop(); // empties the caches
+    await stage.start();
+    const { exitCode, text } = await restore(stage);
+    expect([exitCode, stage.image.topic("t")]).toEqual([1, null]);
+    expect(text).toContain(key.slice(0, -kind.length));
+    upload(stage, histories[0]);
+  }
+  expect(await restore(stage)).toMatchObject({ exitCode: 0 });
+  expect(await stage.read()).toEqual(range(0, 520));
+});
+
+test("a restore is not verified if a record cannot be read", async () => {
+  const { stage } = await afterLoss([9]);
+  stage.bucket.objects.get(stage.keys(".log").at(-1) ?? "")?.fill(0);
+  const { exitCode, text } = await restore(stage);
+  expect([exitCode, text]).toEqual([1, expect.stringContaining("not verified")]);
+});
+
+test("a repair rejects writes until it is committed, and the cleaner keeps the adopted objects", async () => {
+  const { stage, histories } = await afterLoss([5, 8]);
+  await restore(stage);
+  upload(stage, histories[1]);
+  const { coordination } = stage.services();
+  const admin = coordination.admin.bind(coordination);
+  const writes: string[] = [];
+  vi.spyOn(coordination, "admin").mockImplementation(async (command, ms) => {
+    if (command.kind === "adopt-manifest" && writes.push(await stage.write(1).then(String, String)) === 1)
+      return { error: "REQUEST_TIMED_OUT", message: null, results: [] };
+    return admin(command, ms);
+  });
+  expect(await restore(stage)).toMatchObject({ exitCode: 0, data: { topics: [{ action: "repair" }] } });
+  expect(writes).toEqual(Array(2).fill(expect.stringContaining("NOT_LEADER_OR_FOLLOWER")));
+  await stage.write(1);
+  await stage.sim.sleep(3 * DELAY_MS);
+  await stage.restart();
+  expect(await stage.read()).toEqual(range(0, 13));
+});
+
+test("a broker rejects names that are not a prefix or a manifest", async () => {
+  const stage = await TieredStage.make();
+  const prefix = stage.replica().tier?.prefix ?? "";
+  for (const fields of [{ prefix: "../x" }, { prefix }, { prefix, manifests: ["../x"] }, { prefix, manifests: [""] }])
+    for (const operation of ["create", "repair"] as const)
+      await expect(stage.withClient(1, (client) => askTier(client, operation, fields))).rejects.toThrow(
+        "INVALID_REQUEST",
+      );
+});
+
+test("giving up a tiered partition keeps the uploaded records and their offsets", async () => {
+  const stage = await TieredStage.make({}, [3]);
+  await stage.write(10);
+  await stage.offloaded();
+  stage.sim.onHalt = () => undefined;
+  stage.down(3);
+  await stage.until("it has no leader", () => stage.leaderOf("t", 0) === null);
+  await stage.admin({ kind: "unregister-broker", broker: nodeId(3) });
+  await stage.until("all know", () => stage.services(2).coordination.image.broker(nodeId(3))?.unregistered);
+  const ask = vi.fn(() => Promise.resolve(true));
+  const run = (firstOffset: number) => stage.withClient(1, (client) => giveUp(client, [T0], { firstOffset, ask }));
+  await expect(run(7)).rejects.toThrow("must be at least 8");
+  await run(100);
+  expect(ask).toHaveBeenCalledWith(expect.stringContaining("from offset 8 onward. The bucket has the earlier records"));
+  await stage.leads(stage.leaderOf("t", 0) ?? 0);
+  await stage.write(1);
+  expect(await stage.read()).toEqual([...range(0, 8), 100]);
+});

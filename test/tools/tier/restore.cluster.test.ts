@@ -1,0 +1,128 @@
+import { rmSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { eventually, names, send, Sites } from "./sites.js";
+
+/** A stopped cluster "a" with the records a0 to a4, of which the last is not uploaded. */
+async function withHistory() {
+  const sites = new Sites();
+  const site = await sites.start("a");
+  await site.create();
+  await site.write(names("a", 5));
+  await eventually(() => sites.ends()).toEqual([4]);
+  await site.stop();
+  return sites;
+}
+
+test("a new cluster rebuilds a topic, whatever its retention and the ids of its producers", async () => {
+  const sites = new Sites();
+  const lost = await sites.start("lost", 1, { "log.retention.ms": -1 });
+  await lost.create(2);
+  await lost.write(["a0", "a1"]);
+  const begin = async (transactionalId: string) => (await lost.producer({ transactionalId })).transaction();
+  await begin("aborted"); // raises the producer epoch
+  const [aborted, committed] = [await begin("aborted"), await begin("committed")];
+  await send(aborted, ["aborted"]);
+  await send(committed, ["partial", "local"]);
+  await Promise.all([aborted.abort(), committed.commit()]);
+  await eventually(() => sites.ends()).toEqual([4]);
+  await lost.stop();
+
+  const site = await sites.start("new", 3, { "log.retention.ms": 1 });
+  const sameIds = [];
+  for (let i = 0; i < 9; i++) sameIds.push(await site.producer());
+  const before = sites.keys(/./);
+  expect(await site.run("tier restore --replicas 4", 1)).toContain("specify --replicas");
+  expect(await site.run("tier restore --dry-run")).toMatch(/retention.ms=-1[^]*2 transactions continued after END/);
+  expect(sites.keys(/./)).toEqual(before);
+  expect(JSON.parse(await site.run("tier restore --replicas 3 --json"))).toMatchObject({
+    isVerified: true,
+    topics: [{ topic: "orders", action: "create", partitions: [{ end: 4 }, { end: 0 }] }],
+  });
+  for (const [i, producer] of sameIds.entries()) await send(producer, [`b${i}`]);
+  expect(await site.run("tier restore")).toContain("nothing to restore");
+  expect(await site.run("tier claim", 1)).toContain("add --yes");
+  await site.run("tier claim --yes");
+  await eventually(() => sites.ends()).toEqual([14]);
+  expect(await site.read()).toEqual(["a0", "a1", "partial", ...names("b", 9)]);
+});
+
+test("a restore names lost objects, and overwrites no topic", async () => {
+  const sites = await withHistory();
+  const [first = "", second = ""] = sites.keys(/\.log$/);
+  rmSync(join(sites.bucket, first));
+  truncateSync(join(sites.bucket, second), 10);
+  const site = await sites.start("new");
+  await site.run("topics create orders");
+  expect(await site.run("tier restore", 1)).toMatch(
+    /(offsets \d to \d: .* missing or truncated[^]*){2}--allow-missing/,
+  );
+  expect(await site.run("tier restore --allow-missing", 1)).toContain("choose another name with --as");
+  expect(await site.run("tier restore --allow-missing --as old", 1)).toContain("old: created");
+});
+
+test("a restore without a bucket names the setting", async () => {
+  const site = await new Sites().start("new", 1, { "remote.log.storage.url": "" });
+  expect(await site.run("tier restore", 1)).toContain("remote.log.storage.url is not set");
+});
+
+test("after quorum recover from a stale voter, no record is lost", async () => {
+  const sites = new Sites();
+  const before = await sites.start("a", 3);
+  await before.create();
+  await before.run("topics alter orders --remove-config local.retention.bytes"); // or the leader repairs the row itself
+  await before.write(names("a", 3));
+  await eventually(() => sites.ends()).toEqual([2]);
+  sites.copy("a/node-1/quorum", "stale");
+  await before.write(names("b", 3));
+  await eventually(() => sites.ends()).toEqual([5]);
+  await before.stop();
+  sites.copy("stale", "a/node-1/quorum");
+  for (const id of [2, 3]) rmSync(join(sites.root, `a/node-${id}/quorum`), { recursive: true });
+  expect(await before.run(`quorum recover --data ${sites.root}/a/node-1 --yes`)).toContain('"kontiki tier restore"');
+
+  const site = await sites.start("a", 3);
+  await site.write(["c"]);
+  expect(await site.run("tier restore")).toContain("orders: repaired");
+  await site.run("tier claim --yes");
+  await eventually(() => sites.ends()).toEqual([6]);
+  expect(await site.read()).toEqual([...names("a", 3), ...names("b", 3), "c"]);
+});
+
+test("a cluster from volume snapshots adopts later uploads, unless it has acknowledged other records", async () => {
+  const sites = await withHistory();
+  for (const name of ["written", "unchanged"]) sites.copy("a", name);
+  const lost = await sites.start("a");
+  await lost.write(names("b", 4));
+  await eventually(() => sites.ends()).toEqual([8]);
+  await lost.stop();
+
+  const written = await sites.start("written");
+  await written.write(["other"]); // in the same leader epoch as b0
+  expect(await written.run("tier restore", 1)).toContain("has acknowledged other records");
+  expect(await written.run("tier claim --discard --dry-run")).toContain("lacks in orders-0");
+  await written.stop();
+
+  const site = await sites.start("unchanged");
+  expect(await site.run("tier claim --yes", 1)).toMatch(/orders-0.*--discard/);
+  expect(await site.run("tier restore orders")).toContain("orders: repaired");
+  await site.write(names("c", 2));
+  await site.run("tier claim --yes");
+  await eventually(() => sites.ends()).toEqual([9]);
+  expect(await site.read()).toEqual([...names("a", 5), ...names("b", 3), ...names("c", 2)]);
+});
+
+test("a clone that deletes a topic deletes none of the original's records", async () => {
+  const sites = await withHistory();
+  sites.copy("a", "clone");
+  const [site, clone] = [await sites.start("a"), await sites.start("clone")];
+  await clone.run("topics delete orders --yes");
+  expect(await clone.run("tier restore orders", 1)).toContain("has deleted the topic");
+  await site.write(["b"]);
+  await sites.claimed(20);
+  await clone.stop();
+  expect(sites.ends().length).toBeGreaterThan(1);
+  await site.run("tier claim --yes");
+  await eventually(() => sites.ends()).toEqual([5]);
+  expect(await site.read()).toEqual([...names("a", 5), "b"]);
+});
