@@ -172,6 +172,7 @@ async function runLoads(bucket, history, direct) {
   const isFirst = direct.speed === undefined;
   await control.write(STEP_BYTES); // these two warm up the brokers and the consumer
   await replay(control, control.ends);
+  await sleep(3000); // a baseline that includes their aftermath would flatter every ratio
 
   await measured("Quiet", () => sleep(1000 * seconds));
   direct.speed ??= await measured("Direct download", () => readDirectly(bucket.store, direct.objects, parallel));
