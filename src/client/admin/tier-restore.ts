@@ -1,11 +1,13 @@
 /** Sends the requests of `kontiki tier`. */
 import { addressText } from "../../platform/world/host-port-format.js";
-import type { TierReports } from "../../protocol/wire/internal/restore-tier-reports.js";
+import type { StoredPartition, StoredPrefix, TierReports } from "../../protocol/wire/internal/restore-tier-reports.js";
 import { RestoreTierRequest, RestoreTierResponse } from "../../protocol/wire/internal/restore-tier-api.js";
 import { errorOf, permissionOn } from "../cluster/error-responses.js";
 import { UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/single-broker-client.js";
 import { resultOf } from "./results.js";
+
+export type { StoredPartition, StoredPrefix, TierReports };
 
 /** Long, because one request lists all objects of a partition. */
 const REQUEST_MS = 1_800_000;

@@ -4,7 +4,7 @@ import { table } from "../../platform/base/terminal-table.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { timeText } from "../../platform/format/times.js";
-import type { StoredPartition, TierReports } from "../../protocol/wire/internal/restore-tier-reports.js";
+import type { StoredPartition, TierReports } from "../../client/admin/tier-restore.js";
 
 /** Plain data: `--json` prints it. */
 export interface RestoredTopic {

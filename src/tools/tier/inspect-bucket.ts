@@ -1,10 +1,9 @@
 /** Asks the brokers what the bucket has. */
-import { askTier } from "../../client/admin/tier-restore.js";
+import { askTier, type StoredPartition, type StoredPrefix, type TierReports } from "../../client/admin/tier-restore.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { counted } from "../../platform/base/plurals.js";
-import type { StoredPartition, StoredPrefix, TierReports } from "../../protocol/wire/internal/restore-tier-reports.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
 
 const CONNECTIONS = 8;

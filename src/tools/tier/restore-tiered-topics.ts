@@ -1,11 +1,10 @@
 /** `kontiki tier restore`: creates or repairs each topic independently, and verifies it by reading. */
 import { listTopicOffsets } from "../../client/admin/list-offsets.js";
-import { askTier } from "../../client/admin/tier-restore.js";
+import { askTier, type StoredPartition, type StoredPrefix } from "../../client/admin/tier-restore.js";
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { withoutUnit } from "../../platform/format/setting-values-with-units.js";
-import type { StoredPartition, StoredPrefix } from "../../protocol/wire/internal/restore-tier-reports.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import type { CommandResult } from "../common/command-result.js";
 import type { ConfigOptions } from "../common/parse-setting-values.js";

@@ -2,7 +2,7 @@
 import { UserError } from "../../client/cluster/errors.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
-import type { StoredPrefix } from "../../protocol/wire/internal/restore-tier-reports.js";
+import type { StoredPrefix } from "../../client/admin/tier-restore.js";
 
 const clusterOf = ({ prefix }: StoredPrefix) => prefix.slice(0, prefix.indexOf("/"));
 
