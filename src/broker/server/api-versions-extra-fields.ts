@@ -18,7 +18,7 @@ const SILENT_DISK_MS = 3_000;
  * Problems may name addresses and paths, so they are only sent to clients that may describe the cluster.
  */
 export function brokerStateOf(
-  { admission, authorizer, coordination, nodeId, replicas, reporting, settings, world }: BrokerServices,
+  { admission, authorizer, coordination, nodeId, replicas, reporting, settings, tier, world }: BrokerServices,
   { connection }: Pick<RequestContext, "connection">,
 ) {
   const { silentMs } = world.disk;
@@ -36,6 +36,8 @@ export function brokerStateOf(
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["see the broker's log for the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
+    hasBucket: tier.bucket.store !== null,
+    hasTierReport: tier.isUsed,
     hasSlowDisk: mayDescribe && replicas.directories.online.some((one) => replicas.diskSpeeds.slow(one) !== null),
     memory: mayDescribe ? memoryPressure(world) : [],
     certificates: mayDescribe ? (reporting.certificates?.() ?? []) : [],

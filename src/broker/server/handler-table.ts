@@ -86,6 +86,8 @@ import { restoreTier } from "./tier/restore-tier.js";
 import { giveUpPartition } from "./give-up/accept-partition-data-loss.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
+import { checkBucket } from "./activity/check-bucket.js";
+import { describeTier } from "./activity/describe-tier.js";
 import { describeReplication } from "./activity/describe-replication-progress.js";
 import { describeMetrics } from "./metrics/describe-metrics.js";
 import { callRegistry } from "./schemas/tunneled-rest-request-handler.js";
@@ -186,6 +188,8 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   DescribeRebalances: describeRebalances,
   DescribeActivity: describeActivity,
   DescribeReplication: describeReplication,
+  DescribeTier: describeTier,
+  CheckBucket: checkBucket,
   CallRegistry: callRegistry,
 };
 

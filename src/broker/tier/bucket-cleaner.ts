@@ -56,8 +56,12 @@ export class BucketCleaner {
     readonly parts: Parts,
     readonly bucket: Bucket,
   ) {
-    const delayMs = () => parts.settings.number("kontiki.remote.log.delete.delay.ms") / ROUNDS_PER_DELAY;
+    const delayMs = () => this.roundMs;
     this.#task = new DeferredTask(world, "claiming the bucket", delayMs, () => this.#round(), expiryOf(world).checks);
+  }
+
+  get roundMs(): number {
+    return this.parts.settings.number("kontiki.remote.log.delete.delay.ms") / ROUNDS_PER_DELAY;
   }
 
   onImage(): void {

@@ -3,6 +3,7 @@ import { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import { type ListedObject, type ObjectStore, ObjectStoreError } from "../../platform/world/object-store.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
 import { decodeDocument } from "./object-formats.js";
+import { extendStreak, type FailureStreak, isPersistent, STREAK_GAP_MS, withoutKey } from "./tier-problems.js";
 
 /** How the memory share is divided. */
 export const MEMORY = { blocks: 1 / 2, uploads: 3 / 8, documents: 1 / 8 } as const;
@@ -32,6 +33,8 @@ export function storeError(error: unknown): ObjectStoreError {
   throw error;
 }
 
+export const isLoss = (code: ObjectStoreError["code"]): boolean => code === "missing" || code === "corrupt";
+
 export class Bucket {
   readonly counts: Readonly<Record<Operation, OperationCounts>> = {
     put: new OperationCounts(),
@@ -43,12 +46,17 @@ export class Bucket {
   readonly #documents = new Map<string, { readonly value: unknown; readonly bytes: number }>();
   readonly #loading = new Map<string, Promise<unknown>>();
   readonly #memory: Lease;
+  readonly #streaks = new Map<Operation, FailureStreak>();
   #warnedMs = -Infinity;
 
-  /** @param store null if this broker has no `remote.log.storage.url` */
+  /**
+   * @param store null if this broker has no `remote.log.storage.url`
+   * @param cleanupMs the interval at which the cleaner repeats its requests
+   */
   constructor(
     readonly world: World,
     readonly store: ObjectStore | null,
+    readonly cleanupMs: () => number = () => 0,
   ) {
     this.#memory = new Lease(this.share);
   }
@@ -60,13 +68,13 @@ export class Bucket {
   /** Takes over the memory of `bytes`. */
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const { length } = bytes;
-    await this.#call("put", (store) => store.put(key, bytes));
+    await this.#call("put", key, (store) => store.put(key, bytes));
     this.counts.put.bytes += length;
   }
 
   /** @param decode throws if the bytes are corrupt, which counts as a failed request */
   get<T>(key: string, decode: (bytes: Uint8Array) => T, range?: Parameters<ObjectStore["get"]>[1]): Promise<T> {
-    return this.#call("get", async (store) => {
+    return this.#call("get", key, async (store) => {
       const bytes = await store.get(key, range);
       this.counts.get.bytes += bytes.length;
       return decode(bytes);
@@ -75,7 +83,7 @@ export class Bucket {
 
   async *list(prefix: string, after?: string): AsyncGenerator<ListedObject> {
     for (let last = after; ;) {
-      const { objects, isTruncated } = await this.#call("list", (store) => store.list(prefix, last));
+      const { objects, isTruncated } = await this.#call("list", prefix, (store) => store.list(prefix, last));
       yield* objects;
       if (!isTruncated) return;
       last = objects.at(-1)?.key;
@@ -83,7 +91,7 @@ export class Bucket {
   }
 
   remove(key: string): Promise<void> {
-    return this.#call("remove", (store) => store.remove(key));
+    return this.#call("remove", key, (store) => store.remove(key));
   }
 
   /** Objects are immutable, so a cached document is never stale. */
@@ -113,18 +121,32 @@ export class Bucket {
     this.store?.close();
   }
 
-  async #call<T>(operation: Operation, request: (store: ObjectStore) => Promise<T>): Promise<T> {
+  /** The error of an operation that keeps failing, or null. It names no topic. */
+  get lastingError(): string | null {
+    return [...this.#streaks.keys()].flatMap((one) => this.#streak(one) ?? []).find(isPersistent)?.message ?? null;
+  }
+
+  #streak(operation: Operation): FailureStreak | undefined {
+    const streak = this.#streaks.get(operation);
+    const gapMs = STREAK_GAP_MS + (operation === "get" ? 0 : this.cleanupMs());
+    return streak !== undefined && this.world.clock.nowMs() - streak.lastMs < gapMs ? streak : undefined;
+  }
+
+  async #call<T>(operation: Operation, key: string, request: (store: ObjectStore) => Promise<T>): Promise<T> {
     const counts = this.counts[operation];
     counts.requests++;
     try {
       if (this.store === null) throw new ObjectStoreError("denied", "remote.log.storage.url is not set on this broker");
       const result = await request(this.store);
       counts.failure = null;
+      this.#streaks.delete(operation);
       return result;
     } catch (error) {
       const { code, message } = storeError(error);
       const { clock, logger } = this.world;
       counts.errors++;
+      if (isLoss(code)) this.#streaks.delete(operation);
+      else this.#streaks.set(operation, extendStreak(this.#streak(operation), withoutKey(message, key), clock.nowMs()));
       counts.failure = { code, message, wallMs: clock.wallMs() };
       if (clock.nowMs() - this.#warnedMs >= WARNING_INTERVAL_MS) {
         this.#warnedMs = clock.nowMs();

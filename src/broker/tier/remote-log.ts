@@ -17,11 +17,14 @@ import {
   type SegmentList,
   type Span,
 } from "./object-formats.js";
+import { LostObjects } from "./lost-objects.js";
 
 export interface BlockPlace {
   /** The segment's id. */
   readonly id: string;
   readonly entry: BlockEntry;
+  /** The offset after the last block in the same data object. */
+  readonly objectEnd?: number;
 }
 
 export interface BlockContent {
@@ -32,6 +35,7 @@ export interface BlockContent {
 export class RemoteLog {
   /** The common start of the partition's keys. */
   readonly path: string;
+  readonly lost = new LostObjects();
 
   constructor(
     readonly bucket: Bucket,
@@ -57,29 +61,38 @@ export class RemoteLog {
 
   /** Null if the row has no records, so that deleting all records also recovers from a lost manifest. */
   async manifest(row: TierRow): Promise<Manifest | null> {
-    return row.manifest === null || !hasRecords(row) ? null : await this.read(row.manifest, "manifest");
+    const { manifest, end } = row;
+    if (manifest === null || !hasRecords(row)) return null;
+    return await this.lost.watch({ manifest, end }, () => this.read(manifest, "manifest"));
   }
 
   /** Iterates in offset order. @param isWanted must accept a page if it accepts any of its segments */
   async *segments(list: SegmentList | null, isWanted: (span: Span) => boolean): AsyncGenerator<SegmentEntry> {
     for (const page of list?.pages ?? [])
-      if (isWanted(page)) for (const segment of await this.read(page.id, "page")) if (isWanted(segment)) yield segment;
+      if (isWanted(page))
+        for (const segment of await this.lost.watch({ end: page.next }, () => this.read(page.id, "page")))
+          if (isWanted(segment)) yield segment;
     for (const segment of list?.segments ?? []) if (isWanted(segment)) yield segment;
   }
 
   async *blocks(row: TierRow, isWanted: (span: Span) => boolean): AsyncGenerator<BlockPlace, undefined> {
-    for await (const { id } of this.segments(await this.manifest(row), isWanted))
-      for (const entry of await this.read(id, "index")) if (isWanted(entry)) yield { id, entry };
+    for await (const { id, next } of this.segments(await this.manifest(row), isWanted)) {
+      const index = await this.lost.watch({ end: next }, () => this.read(id, "index"));
+      for (const entry of index)
+        if (isWanted(entry))
+          yield { id, entry, objectEnd: index.find(({ object }) => object > entry.object)?.base ?? next };
+    }
   }
 
-  download({ id, entry }: BlockPlace): Promise<BlockContent> {
+  download({ id, entry, objectEnd = entry.next }: BlockPlace): Promise<BlockContent> {
     const key = this.key(id, `${entry.object}.log`);
     const size = entry.bytes + entry.abortedBytes;
     const decode = (bytes: Uint8Array) => {
       if (bytes.length !== size || crc32c(bytes) !== entry.crc) throw corruptObject(key);
       return { batches: bytes.subarray(0, entry.bytes), aborted: decodeAborted(bytes.subarray(entry.bytes)) };
     };
-    return this.bucket.get(key, decode, { start: entry.position, end: entry.position + size });
+    const range = { start: entry.position, end: entry.position + size };
+    return this.lost.watch({ end: objectEnd }, () => this.bucket.get(key, decode, range));
   }
 
   /** The state at `row.end`, or null if the row has no records. */

@@ -29,6 +29,7 @@ import {
 } from "./segment-rules.js";
 import { findExpired } from "./total-retention.js";
 import { Upload, type UploadParts, UploadStopped } from "./uploader.js";
+import { extendStreak, type FailureStreak, isPersistent, type TierProblem } from "./tier-problems.js";
 
 const COMMIT_ATTEMPT_MS = 5_000;
 const RETRY = { firstMs: 250, maxMs: 15_000 };
@@ -40,7 +41,7 @@ export interface PartitionParts extends UploadParts, Pick<ReplicaManagerParts, "
   readonly recheck: (partition: TieredPartition) => void;
 }
 
-type JobName = "upload" | "expire" | "verify" | "trim";
+type JobName = "upload" | "expire" | "verify" | "trim" | "reread";
 
 export interface TierStatus {
   readonly localBytes: number;
@@ -51,11 +52,13 @@ export interface TierStatus {
   readonly lagMs: number;
   /** Why a job of this replica fails, or null. */
   readonly problem: string | null;
+  /** The gravest problem that retries have not resolved, or null. */
+  readonly lasting: TierProblem | null;
 }
 
 export class TieredPartition implements BlockSource {
   readonly #running = new Set<JobName>();
-  readonly #failures = new Map<JobName, { readonly count: number; readonly message: string }>();
+  readonly #failures = new Map<JobName, FailureStreak & { readonly count: number }>();
   #rules: { readonly from: TopicRules; readonly rules: TierRules } | null = null;
   /** The start and topic in the manifest that this leader last committed. Null if it must write another. */
   #described: string | null = null;
@@ -96,7 +99,23 @@ export class TieredPartition implements BlockSource {
       lagBytes: due.reduce((sum, { bytes }) => sum + bytes, 0),
       lagMs: Math.max(0, nowMs - (due[0]?.lastAppendMs ?? nowMs)),
       problem: [...this.#failures.values()].find(({ message }) => message !== "")?.message ?? null,
+      lasting: this.remote.bucket.store === null ? null : this.#lastingProblem,
     };
+  }
+
+  get #lastingProblem(): TierProblem | null {
+    // A follower that misses the manifest may be using the wrong bucket, which is no reason to delete records.
+    const isLeader = this.replica.role.name === "leader";
+    const loss = this.remote.lost
+      .of(this.row)
+      .find((one) => one.isConfirmed && (isLeader || one.manifest === undefined));
+    if (loss !== undefined) return { code: "object-lost", detail: loss.message, lostEnd: loss.end };
+    for (const name of ["upload", "expire", "verify"] as const) {
+      const failure = this.#failures.get(name);
+      if (failure !== undefined && isPersistent(failure))
+        return { code: name === "upload" ? "upload-failing" : "bucket-failing", detail: failure.message };
+    }
+    return null;
   }
 
   /** Starts the jobs that have work to do. */
@@ -106,6 +125,8 @@ export class TieredPartition implements BlockSource {
     if (replica.role.name !== "leader") for (const name of ["upload", "expire"] as const) this.#failures.delete(name);
     else if (this.#mustUpload) this.#start("upload", () => this.#upload());
     if (this.#failures.has("expire")) this.checkRetention();
+    if (this.remote.lost.of(row).length === 0) this.#failures.delete("reread");
+    else this.#start("reread", () => this.remote.lost.reread(this.row));
     if (this.#verifiedEnd < row.end) this.#start("verify", () => this.#verify());
     if (this.#localStart > replica.log.start || this.#mustRoll) this.#start("trim", () => this.#trim());
   }
@@ -264,7 +285,8 @@ export class TieredPartition implements BlockSource {
     } catch (error) {
       if (!(error instanceof ObjectStoreError || error instanceof UploadStopped || isCrowded(error))) throw error;
       const count = this.#failures.get(name)?.count ?? 0;
-      this.#failures.set(name, { count: count + 1, message: error.message });
+      const streak = extendStreak(this.#failures.get(name), error.message, this.world.clock.nowMs());
+      this.#failures.set(name, { ...streak, count: count + 1 });
       await this.world.clock.sleep(backoffMs(count, RETRY, this.world.random.fraction()));
     }
     this.#running.delete(name);

@@ -19,6 +19,7 @@ import { Bucket, MEMORY, storeError } from "./bucket.js";
 import { RemoteLog } from "./remote-log.js";
 import { searchTiers, type TimeSearch } from "./search-by-time.js";
 import { type PartitionParts, TieredPartition, type TierStatus } from "./tiered-partition.js";
+import type { TierProblem } from "./tier-problems.js";
 
 /** The delay between a change of a replica and its check. */
 const CHECK_MS = 100;
@@ -60,6 +61,7 @@ export class TieredStorage implements Tier {
     const bucket = (this.bucket = new Bucket(
       world,
       parts.url === "" ? null : (world.openObjectStore?.(parts.url) ?? null),
+      () => this.cleaner.roundMs,
     ));
     this.cleaner = new BucketCleaner(world, parts, bucket);
     this.#blocks = new BlockCache(world, bucket, this.#throttle("fetch"));
@@ -67,7 +69,13 @@ export class TieredStorage implements Tier {
       ...parts,
       uploadMemory: new MemoryPool(world, bucket.share, { limitBytes: () => bucket.share.limitBytes * MEMORY.uploads }),
       throttleUpload: this.#throttle("copy"),
-      slots: { upload: new Semaphore(8), expire: new Semaphore(4), verify: new Semaphore(4), trim: new Semaphore(16) },
+      slots: {
+        upload: new Semaphore(8),
+        expire: new Semaphore(4),
+        verify: new Semaphore(4),
+        trim: new Semaphore(16),
+        reread: new Semaphore(1),
+      },
       recheck: (partition) => this.#recheck(partition),
     };
     this.#checkChanged = new DeferredTask(
@@ -92,6 +100,25 @@ export class TieredStorage implements Tier {
       expiryOf(world).checks,
     );
     parts.coordination.onImage(() => this.cleaner.onImage());
+  }
+
+  /** Whether the cluster has tiered topics, or objects of former ones. */
+  get isUsed(): boolean {
+    const { topics, tombstones } = this.parts.coordination.image.tiers;
+    return topics.size + tombstones.size > 0;
+  }
+
+  /** The problems of the whole broker. Those of a replica are in its `status`. */
+  problems(): readonly TierProblem[] {
+    const { store, lastingError } = this.bucket;
+    const [claim] = this.cleaner.foreignClaims;
+    const problems: TierProblem[] = [];
+    if (store === null && this.parts.coordination.image.tiers.topics.size > 0)
+      problems.push({ code: "no-bucket", detail: "remote.log.storage.url is not set" });
+    if (store !== null && lastingError !== null) problems.push({ code: "bucket-failing", detail: lastingError });
+    if (claim !== undefined)
+      problems.push({ code: "foreign-claim", detail: `the bucket has the foreign claim ${claim}` });
+    return this.isUsed ? problems : [];
   }
 
   /** Null for an untiered replica. */

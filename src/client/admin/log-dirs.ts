@@ -34,7 +34,7 @@ export interface LogDir {
   readonly keepsKafkaFiles?: true;
 }
 
-/** Only Kontiki brokers report the last three fields. */
+/** Only Kontiki brokers report the last four fields. */
 export interface ReplicaLog extends TopicPartition {
   readonly bytes: number;
   /** Whether this is a future replica, which will replace the replica in another directory. */
@@ -45,6 +45,8 @@ export interface ReplicaLog extends TopicPartition {
   readonly damagedFrom: number | null;
   /** Why the replica's last move to another directory failed. */
   readonly moveFailure: string | null;
+  /** The partition's size in the bucket. Present only for a tiered topic. */
+  readonly remoteBytes?: number;
 }
 
 export interface Compaction {
@@ -126,6 +128,7 @@ function replicaLogOf(topic: string, log: DescribedDir["topics"][number]["partit
     compaction,
     damagedFrom: log.damagedFrom < 0n ? null : Number(log.damagedFrom),
     moveFailure: log.moveFailure,
+    ...(log.remoteBytes >= 0n && { remoteBytes: Number(log.remoteBytes) }),
   };
 }
 

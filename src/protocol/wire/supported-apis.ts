@@ -123,6 +123,12 @@ import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/descri
 import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-raft-zookeeper-api.js";
 import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-cluster-stats-api.js";
+import {
+  CheckBucketRequest,
+  CheckBucketResponse,
+  DescribeTierRequest,
+  DescribeTierResponse,
+} from "./internal/describe-tier.js";
 import { DescribeReplicationRequest, DescribeReplicationResponse } from "./internal/describe-replication.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
 import { CallRegistryRequest, CallRegistryResponse } from "./internal/schema-registry-tunnel-api.js";
@@ -232,11 +238,13 @@ const OWN_APIS = [
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
   api("DescribeActivity", DescribeActivityRequest, DescribeActivityResponse),
   api("DescribeReplication", DescribeReplicationRequest, DescribeReplicationResponse),
+  api("DescribeTier", DescribeTierRequest, DescribeTierResponse),
+  api("CheckBucket", CheckBucketRequest, CheckBucketResponse),
   api("CallRegistry", CallRegistryRequest, CallRegistryResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 
-const ALL = [...APIS, ...OWN_APIS] as const;
+const ALL: readonly ((typeof APIS)[number] | (typeof OWN_APIS)[number])[] = [...APIS, ...OWN_APIS];
 export const API_NAMES: ReadonlyMap<number, string> = new Map(ALL.map(({ name, request }) => [request.key, name]));
 
 type AnyName = ApiName | OwnApiName;

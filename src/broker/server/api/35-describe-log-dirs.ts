@@ -38,8 +38,10 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
   const futures = groupBy([...replicas.moves.futures()].filter(isWanted), ({ path }) => path);
   const compaction = new Map<string, ReturnType<typeof compactionFields>[]>();
   const moveFailures = new Map<string, string>();
+  const remoteBytes = new Map<string, bigint>();
   await world.slices.forEach("DescribeLogDirs", held(), (replica) => {
     for (const one of replicas.compaction.states([replica])) compaction.set(keyOf(one), [compactionFields(one)]);
+    if (replica.tier !== null) remoteBytes.set(keyOf(replica), BigInt(replica.tier.row.bytes));
     const failure = replicas.moves.failureOf(replica);
     if (failure !== null) moveFailures.set(keyOf(replica), failure);
   });
@@ -51,6 +53,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
         Object.assign(logFields(one), {
           damagedFrom: BigInt(one.corruptFrom ?? -1),
           compaction: compaction.get(keyOf(one)) ?? [],
+          remoteBytes: remoteBytes.get(keyOf(one)) ?? -1n,
           moveFailure: moveFailures.get(keyOf(one)) ?? null,
         }),
       ),

@@ -115,6 +115,8 @@ export const AUDIT_RULES: { readonly [Api in AnyApi]: Rule<Api> | Exemption } = 
   DescribeRebalances: "read",
   DescribeActivity: "read",
   DescribeReplication: "read",
+  DescribeTier: "read",
+  CheckBucket: "temporary",
   TraceSlow: "temporary",
   HoldCommits: "temporary",
 };

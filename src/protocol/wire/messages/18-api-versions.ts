@@ -61,6 +61,8 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
       isProblem: bool(),
       detail: string(),
     }))),
+    hasBucket: tagged(5, bool()), // remote.log.storage.url is set, and CheckBucket is supported
+    hasTierReport: tagged(6, bool()), // the cluster uses tiered storage, and DescribeTier is supported
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

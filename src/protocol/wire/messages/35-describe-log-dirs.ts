@@ -43,6 +43,7 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
         damagedFrom: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))),
         // Why the replica's last move to another directory failed.
         moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))),
+        remoteBytes: since(2, tagged(OWN_TAGS + 3, defaults(-1n, int64()))), // in the bucket; -1: not tiered
       })),
     })),
     totalBytes: ignorable(since(4, defaults(-1n, int64()))), // -1: unknown
