@@ -123,7 +123,7 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(25);
+  expect(rules).toHaveLength(29);
   expect(used.size).toBeGreaterThan(20);
   // `up` is Prometheus' own, and this cluster has no share group and no follower that is catching up.
   const absent = [
@@ -133,7 +133,8 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     "kontiki_catch_up_receiving_seconds",
     "up",
   ];
-  expect([...used].filter((name) => !served.has(name) && !absent.includes(name))).toEqual([]);
+  const tiered = /^kontiki_tier_|_remote|_uploaded_/; // see test/tools/cluster/tier-status.slow.test.ts
+  expect([...used].filter((name) => !served.has(name) && !tiered.test(name) && !absent.includes(name))).toEqual([]);
 });
 
 test("by topic instead of by partition the sums stay, and the lines are few", async () => {

@@ -82,8 +82,9 @@ groups:
           runbook: 'The log of the active controller names the partitions. Compare important data with its source, and set unclean.leader.election.enable=false to prevent further unclean elections.'
 
       # What retention frees in steps must not look like a trend, so the long view has a window of hours. The offsets wait for enough samples after a start.
+      # In this rule and the next two, uploaded segments of tiered topics count as free, because the broker deletes them when space is low.
       - alert: KontikiDiskFillsUp
-        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[6h], 2 * 86400) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 2h and kontiki_log_dir_full{job="kontiki"} == 0
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[6h], 2 * 86400) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 2h and kontiki_log_dir_full{job="kontiki"} == 0 unless predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[6h], 2 * 86400) + predict_linear(kontiki_log_dir_uploaded_bytes{job="kontiki"}[6h], 2 * 86400) >= kontiki_log_dir_reserve_bytes{job="kontiki"}
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -91,7 +92,7 @@ groups:
           runbook: 'Writes will be rejected when the volume is full, unless retention frees disk space first. Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows.'
 
       - alert: KontikiDiskFillsUpFast
-        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 5m and kontiki_log_dir_full{job="kontiki"} == 0
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 5m and kontiki_log_dir_full{job="kontiki"} == 0 unless predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[30m], 4 * 3600) + predict_linear(kontiki_log_dir_uploaded_bytes{job="kontiki"}[30m], 4 * 3600) >= kontiki_log_dir_reserve_bytes{job="kontiki"}
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -99,7 +100,7 @@ groups:
           runbook: 'Writes will be rejected when the volume is full. kontiki top shows which topics are growing: throttle their producers, lower their retention.ms or retention.bytes, or enlarge the volume.'
 
       - alert: KontikiDiskNearlyFull
-        expr: kontiki_log_dir_free_bytes{job="kontiki"} / (kontiki_log_dir_free_bytes{job="kontiki"} + kontiki_log_dir_log_bytes{job="kontiki"}) < 0.15
+        expr: kontiki_log_dir_free_bytes{job="kontiki"} / (kontiki_log_dir_free_bytes{job="kontiki"} + kontiki_log_dir_log_bytes{job="kontiki"}) < 0.15 unless (kontiki_log_dir_free_bytes{job="kontiki"} + kontiki_log_dir_uploaded_bytes{job="kontiki"}) / (kontiki_log_dir_free_bytes{job="kontiki"} + kontiki_log_dir_log_bytes{job="kontiki"}) >= 0.15
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -144,6 +145,38 @@ groups:
         annotations:
           summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.instance }} is much slower than those of the other brokers'
           runbook: 'Its replicas have given up leadership, and have left the ISR where enough others remain. kontiki status shows the fsync times. If they cannot keep up, it and kontiki_catch_up_lag_bytes also show their lag: until they have caught up, they cannot replace a replica that fails. Check the volume, its provisioned throughput and other workloads on it; the replicas return automatically when it recovers.'
+
+      - alert: KontikiTierFailing
+        expr: kontiki_tier_problem{job="kontiki",cause=~"no-bucket|upload-failing|bucket-failing"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the bucket of tiered storage ({{ $labels.cause }})'
+          runbook: 'kontiki status shows the error, and kontiki check tests the credentials and permissions of every broker. No record is lost, but consumers of old records may be blocked, and the volumes fill up until uploads resume.'
+
+      - alert: KontikiTierObjectLost
+        expr: kontiki_tier_problem{job="kontiki",cause="object-lost"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has found a missing or corrupt object in the bucket of tiered storage'
+          runbook: 'kontiki status names the object. Restore it from an earlier version or a copy, and remove any lifecycle rule that expires objects. If it is permanently lost, kontiki status shows how to delete the affected records.'
+
+      - alert: KontikiTierDeletionSuspended
+        expr: kontiki_tier_problem{job="kontiki",cause="foreign-claim"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Another cluster has claimed the objects of tiered storage, so expired records are not deleted from the bucket'
+          runbook: 'Find the other cluster, such as a clone from volume snapshots, and stop it permanently. Then run kontiki tier claim.'
+
+      - alert: KontikiTierUploadsBehind
+        expr: kontiki_tier_upload_lag_seconds{job="kontiki"} > 900
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has not uploaded records of {{ $labels.topic }} that were written {{ $value | humanizeDuration }} ago'
+          runbook: 'kontiki topics describe shows the upload lag and errors. Check the bandwidth to the bucket, remote.log.manager.copy.max.bytes.per.second, and kontiki transactions list for an open transaction. Lag is expected after tiering is enabled for a large topic.'
 
       - alert: KontikiMemoryShareFull
         expr: increase(kontiki_memory_rejections_total{job="kontiki"}[5m]) > 0

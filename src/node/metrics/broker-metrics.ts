@@ -24,6 +24,7 @@ import { observeProgress } from "./replication-progress-metrics.js";
 import { observeQuotas } from "./quota-metrics.js";
 import { observeShareLag } from "./share-lag.js";
 import { observeShare } from "./share-metrics.js";
+import { observeTier } from "./tier-metrics.js";
 
 const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly of: keyof TrafficCounts }[] = [
   { name: "messagesin", help: "Records written by clients.", of: "messagesIn" },
@@ -68,6 +69,7 @@ export function observeBroker(broker: ObservedBroker): void {
   observeRequests(broker);
   observeQuotas(meter, services.quotas, world.clock);
   observeDisks(world, replicas);
+  observeTier(services);
   observeTraffic(broker);
   observePartitions(meter, { replicas: () => replicas.held, image: () => coordination.image, byPartition });
   observeCompaction(meter, replicas.compaction, {

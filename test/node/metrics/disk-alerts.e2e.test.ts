@@ -17,7 +17,10 @@ const SLOW_DISK = "KontikiDiskSlow";
 const MEMORY = "KontikiMemoryShareFull";
 const rules = groups
   .flatMap((group) => group.rules)
-  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED, SLOW_DISK, MEMORY].includes(alert));
+  .filter(
+    ({ alert }) =>
+      [SLOW, FAST, STALLED, CATCH_UP, SKEWED, SLOW_DISK, MEMORY].includes(alert) || /Tier|NearlyFull/.test(alert),
+  );
 
 /** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
@@ -96,4 +99,32 @@ test.runIf(hasPromtool)("leadership is skewed from a fifth of a broker's partiti
 test.runIf(hasPromtool)("a memory share alerts while it rejects requests", () => {
   const rejections = { ...constant("memory_rejections_total", 0), values: "0x4 1+1x5 6x20" };
   expectFiring([rejections], { 4: [], 7: [MEMORY], 20: [] });
+});
+
+test.runIf(hasPromtool)("a disk that fills with uploaded segments alerts only if the uploads stop", () => {
+  const disk = (name: string, gib: number, step: number) => ({
+    ...constant(`log_dir_${name}`, 0),
+    values: `${gib * GIB}${step < 0 ? "" : "+"}${step * GIB}x200`,
+  });
+  const filling = [
+    disk("free_bytes", 105, -0.5),
+    disk("log_bytes", 0, 0.5),
+    disk("reserve_bytes", 1, 0),
+    disk("full", 0, 0),
+  ];
+  const all = { 195: [SLOW, FAST, "KontikiDiskNearlyFull"] };
+  expectFiring([...filling, disk("uploaded_bytes", 0, 0.5)], { 60: [], 195: [] });
+  expectFiring([...filling, disk("uploaded_bytes", 0, 0)], all);
+  expectFiring(filling, all);
+});
+
+test.runIf(hasPromtool).each([
+  ["no-bucket", "KontikiTierFailing"],
+  ["upload-failing", "KontikiTierFailing"],
+  ["bucket-failing", "KontikiTierFailing"],
+  ["object-lost", "KontikiTierObjectLost"],
+  ["foreign-claim", "KontikiTierDeletionSuspended"],
+])("%s raises %s", (cause, alert) => {
+  const input = [constant("tier_problem", 1, `cause="${cause}"`), constant("tier_upload_lag_seconds", 901)];
+  expectFiring(input, { 0: [], 5: [alert], 30: [alert, "KontikiTierUploadsBehind"] });
 });

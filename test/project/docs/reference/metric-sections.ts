@@ -79,6 +79,16 @@ offset, even while the group has no members. \`acktype\` is \`Accept\`, \`Releas
     ],
   },
   {
+    title: "Tiered storage",
+    note: `Series with \`topic\` cover the partitions that the node leads. \`operation\` is \`put\`, \`get\`, \`list\` or \`remove\`. \`cause\` is one of the
+[problems of tiered storage](diagnostics.md#problems-of-tiered-storage).`,
+    rules: [
+      [/^kontiki_tier_.*_total$/, "operation"],
+      [/^kontiki_tier_problem$/, "cause"],
+      [/^kontiki_tier_|^kafka_server_brokertopicmetrics_remote/, "topic"],
+    ],
+  },
+  {
     title: "Compaction",
     note: `The \`by\` label gives the reason why the oldest ineligible bytes cannot be compacted yet: \`active\`, \`transaction or replica\`, \`damage\` or
 \`min.compaction.lag.ms\`. The label is omitted whenever the \`partition\` label is omitted.`,
