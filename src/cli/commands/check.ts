@@ -18,7 +18,7 @@ export function checkCommand(program: Command): void {
     .checksHealth()
     .summary("Check connectivity, or readiness for production")
     .description(
-      'Check that clients on this machine can reach every running broker at its advertised address. Brokers that the cluster reports as down are skipped; "kontiki status" lists them. If any listener authenticates clients, the command also warns about listeners without authentication.\n\nThe exit code is 0 if clients can reach the brokers, 2 if they cannot, and 1 if no broker responds or the command line is invalid.',
+      'Check that clients on this machine can reach every running broker at its advertised address. Brokers that the cluster reports as down are skipped; "kontiki status" lists them. If any listener authenticates clients, the command also warns about listeners without authentication. With tiered storage, each broker also writes, reads, lists and deletes a test object in the bucket, if you have Alter on the cluster.\n\nThe exit code is 0 if clients can reach the brokers, 2 if they cannot or the bucket test fails, and 1 if no broker responds or the command line is invalid.',
     )
     .option(
       "--test",
@@ -51,6 +51,6 @@ export function checkCommand(program: Command): void {
       }
       return test
         ? (await import("../../tools/cluster/smoke-test.js")).testCluster(client, note)
-        : (await import("../../tools/cluster/check-connectivity.js")).check(client, { requireAuth });
+        : (await import("../../tools/cluster/check-connectivity.js")).check(client, { requireAuth, withBucket: true });
     });
 }

@@ -1,4 +1,5 @@
 /** The diagnosis of a partition or group, as shown by `kontiki explain` and the console. All strings are plain text. */
+import type { TierProblemCode } from "../../platform/base/tier-report.js";
 
 /** These codes are a stable interface for scripts. The accompanying messages may change. */
 export type Cause =
@@ -24,6 +25,7 @@ export type Cause =
   | "catch-up-stalled"
   | "damaged-record"
   | "open-transaction"
+  | TierProblemCode
   // Group problems
   | "no-coordinator"
   | "no-members"

@@ -1,6 +1,7 @@
 /** The console's API responses for the topic list and for topic details. */
 import type { GroupRow } from "./group-view-types.js";
 import type { Flows, ListQuery, Live, Paged, Span, Traffic } from "./common-view-types.js";
+import type { TierSizes } from "../../platform/base/tier-report.js";
 
 /**
  * `degraded`: clients are served, but a replica is missing. `impaired`: writes fail or block, or records are corrupt.
@@ -35,6 +36,8 @@ export interface TopicRow {
   readonly records: number | null;
   /** The total size of the leader replicas. */
   readonly bytes: number | null;
+  /** Present only for a tiered topic. */
+  readonly tier?: TierSizes;
   /** Per second. */
   readonly rates: Flows<number> | null;
 }
@@ -50,7 +53,7 @@ export interface TopicQuery extends Omit<ListQuery<PartitionSort>, "search"> {
 /** `GET api/topic?name=&sort=&reverse=&offset=&limit=&unhealthy=&span=`. */
 export interface TopicView extends Live {
   readonly topic: TopicRow;
-  /** Messages about records that were deleted in the last day before their retention had expired. */
+  /** Messages about records that were deleted early in the last day, and about problems of tiered storage. */
   readonly notes: readonly string[];
   /** Who last changed the topic. Null if no broker remembers, or without DESCRIBE on the cluster. */
   readonly lastChange: { readonly atMs: number; readonly text: string } | null;
@@ -75,6 +78,8 @@ export interface PartitionRow {
   readonly start: number | null;
   readonly end: number | null;
   readonly bytes: number | null;
+  /** Present only for a tiered topic. */
+  readonly tier?: TierSizes;
 }
 
 export interface SettingRow {

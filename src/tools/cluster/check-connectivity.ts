@@ -3,6 +3,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import { canDescribeConfigs, configValues } from "../../client/admin/configs.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import {
   type Address,
@@ -16,6 +17,7 @@ import { UNHEALTHY } from "../common/command-result.js";
 import { sharedLines } from "./broker-reported-problems.js";
 import { authenticationLines, checkAuthentication, isAuthenticationVerified } from "./check-authentication.js";
 import { runningBrokers } from "./unreachable-broker-liveness.js";
+import { bucketLines, checkBucket } from "./check-bucket.js";
 
 const PROBE_TIMEOUT_MS = 5_000;
 /** The setting to fix if clients are directed to a wrong address. */
@@ -38,8 +40,11 @@ const DIALLED: readonly string[] = [
   ),
 ];
 
-/** @param options `requireAuth`: also fail unless every listener is known to authenticate its clients */
-export async function check(client: KafkaClient, { requireAuth = false } = {}) {
+/**
+ * @param options `requireAuth`: also fail unless every listener is known to authenticate its clients. `withBucket`: if
+ * all brokers are reachable, also test the bucket of tiered storage, which writes to it.
+ */
+export async function check(client: KafkaClient, { requireAuth = false, withBucket = false } = {}) {
   const { brokers, clusterId } = await client.metadata([]);
   if (brokers.length === 0)
     throw new UserError(`${addressText(client.address)} reports no live brokers: "kontiki status" shows why`);
@@ -73,7 +78,10 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}) {
     results.map((one) => ({ ...one, isReachable: one.advice === null })),
   );
   const showsAuthentication = requireAuth || (authentication.enabled ?? client.reach.security !== undefined);
-  const healthy = wrong.length === 0 && (!requireAuth || isAuthenticationVerified(authentication));
+  const isKontiki = client.broker.greeting.state !== null;
+  const bucket = withBucket && isKontiki && wrong.length === 0 ? await withConnections(client, checkBucket) : null;
+  const healthy =
+    wrong.length === 0 && bucket?.result !== "failed" && (!requireAuth || isAuthenticationVerified(authentication));
   const by = listener === null ? "the listener that you connected through" : `listener ${listener}`;
   const rows = results.map((one) => [one.id, addressText(one), one.result]);
   const text = [
@@ -84,6 +92,7 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}) {
       : summary(wrong, advertised.length, by),
     ...sharedLines(wrong.map(({ id, advice }) => ({ id, text: advice ?? "" }))),
     ...(showsAuthentication ? authenticationLines(authentication) : []),
+    ...(bucket === null ? [] : bucketLines(bucket)),
     ...(isDialled && advertised.length === 1 ? DIALLED : []),
   ];
   const data = {
@@ -93,6 +102,7 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}) {
     dialled: isDialled && advertised.length === 1,
     healthy,
     authentication,
+    ...(bucket !== null && { bucket }),
     brokers: results.map(({ id, result, running, advice: toDo, ...at }) => ({
       id,
       address: addressText(at),

@@ -61,6 +61,7 @@ import {
 } from "./broker-setting-warnings.js";
 import { visibleConfigs } from "./fetch-broker-configs.js";
 import { missingBrokerNotes } from "./format-status-sections.js";
+import { tierFindings, type Tiers, unansweredLines } from "./tier-status.js";
 
 export type DiskFindings = ReturnType<typeof diskFindings>;
 
@@ -189,6 +190,7 @@ interface Reports {
   /** Why running brokers could not join the cluster, by broker id. */
   readonly rejected: ReadonlyMap<number, string>;
   readonly settings: SettingFindings;
+  readonly tiers?: Tiers | null;
   /** Rates change with every poll, while an assessment may be cached. */
   readonly replication?: Replication;
   /** The command that restarts a broker, if `kontiki dev` runs the cluster. */
@@ -206,6 +208,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     revive,
     adviser = adviserFor(null),
     replication = NOTHING_REPORTED,
+    tiers = null,
   } = reports;
   const { layout, disks, infos, brokers, partitions, stranded, restoring, unchecked, sharedRacks: shared } = assessment;
   const { missing, exposure, storedDefault, overridden } = settings;
@@ -213,6 +216,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const memory = memoryPressures(states);
   const certificates = certificateFindings(states);
   const criticalRack = quorumRack(quorum?.members ?? [], brokers);
+  const tiered = tierFindings(tiers?.problems ?? [], adviser);
   const problems = [
     ...brokerStateProblems(brokers, rejected),
     // Without a quorum leader, the brokers' reports would only repeat that problem.
@@ -222,6 +226,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...memoryProblems(memory),
     ...certificateLines(certificates.filter(({ isProblem }) => isProblem)),
     ...replication.unanswered.map((id) => `broker ${id} did not report whether its partitions are stalled`),
+    ...tiered.map(({ text }) => text),
+    ...unansweredLines(tiers),
     ...assessment.impact,
     ...(restoring.length === 0 ? [] : [unfinishedRestoreProblem(restoring)]),
   ];
@@ -244,6 +250,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(criticalRack === null ? [] : [quorumRackNote(criticalRack, adviser)]),
     ...rackNameNotes(brokers),
     ...learnerNotes(quorum?.members ?? [], adviser),
+    ...tiered.flatMap(({ detail, advice }) => [detail, advice]),
     ...deletedEarlyNotes(disks.deletedEarly, adviser),
     ...(storedDefault ? [storedDefaultNote(adviser)] : []),
     ...diskAdvice(disks.statuses, adviser),

@@ -77,7 +77,10 @@ export function deletedEarlyTable(deleted: readonly DeletedEarly[]): string {
  * @param settings the topic's effective settings
  */
 export function sparedNotes(topic: string, settings: Settings): readonly string[] {
-  if (settings.get(UNDER_PRESSURE) !== "delete" || isDeletedEarly(settings)) return [];
+  if (settings.get(UNDER_PRESSURE) !== "delete") return [];
+  if (settings.get("remote.storage.enable") === "true")
+    return [`${UNDER_PRESSURE}=delete has no effect on ${topic}, because a tiered topic frees only uploaded segments`];
+  if (isDeletedEarly(settings)) return [];
   const why =
     settings.get("cleanup.policy") !== "delete"
       ? "its cleanup.policy is not exactly delete"

@@ -32,6 +32,7 @@ export interface DiskStatus {
 interface TopicOnDisk {
   readonly name: string;
   readonly bytes: number;
+  readonly isTiered?: true;
   /** Present only for a compacted topic. `heldBy` is the reason, if any, that blocks compaction of most of its data. */
   readonly compaction?: { readonly heldBy: string | null };
 }
@@ -44,7 +45,11 @@ const STATE_TEXTS = { near: "near its reserve", reserve: "at its reserve", none:
 export function diskStatuses(disks: ClusterDisks): readonly DiskStatus[] {
   return [...disks].flatMap(([broker, dirs]) =>
     dirs.map((directory) => {
-      const topics = Array.from(sizesIn([directory]), ([name, { diskBytes }]) => ({ name, bytes: diskBytes }));
+      const topics = Array.from(sizesIn([directory]), ([name, { diskBytes, remoteBytes }]): TopicOnDisk => ({
+        name,
+        bytes: diskBytes,
+        ...(remoteBytes !== undefined && { isTiered: true }),
+      }));
       return {
         broker,
         folder: directory.path,
@@ -133,8 +138,10 @@ function howToFreeDiskSpace(
 }
 
 /** Suggests how to shrink a topic. Retention has no effect on a compact-only topic. */
-function howToShrink({ name, compaction }: TopicOnDisk, { offer }: Adviser): string {
+function howToShrink({ name, compaction, isTiered }: TopicOnDisk, { offer }: Adviser): string {
   const alter = (setting: string) => offer(commandOn("topics alter", name, "--config", setting));
+  if (isTiered)
+    return `let the uploads of ${name} catch up, because the disk deletes uploaded segments by itself and keeps all others: ${offer(commandOn("topics describe", name))} shows the upload lag and errors, and remote.log.copy.disable must be false`;
   if (compaction?.heldBy === "open transaction")
     return `end the transaction that keeps ${name} from being compacted: ${offer("kontiki transactions list")} shows it`;
   if (name.startsWith("__")) return `delete groups that are no longer used: ${offer("kontiki groups list")} shows them`;

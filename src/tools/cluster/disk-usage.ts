@@ -14,6 +14,8 @@ export interface TopicSize {
   readonly bytes: number;
   /** The size of all replicas, including future replicas that are moving to another log directory. */
   readonly diskBytes: number;
+  /** The size in the bucket. Present only for a tiered topic. */
+  readonly remoteBytes?: number;
 }
 
 /** Omits brokers whose log directories this user may not describe. */
@@ -46,11 +48,13 @@ export function sizesIn(directories: readonly LogDir[]): ReadonlyMap<string, Top
     for (const replica of replicas) {
       const key = partitionKey(replica);
       const known = largest.get(key) ?? 0;
-      const { bytes, diskBytes } = sizes.get(replica.topic) ?? { bytes: 0, diskBytes: 0 };
+      const addedBytes = largest.has(key) ? 0 : (replica.remoteBytes ?? 0);
+      const { bytes, diskBytes, remoteBytes } = sizes.get(replica.topic) ?? { bytes: 0, diskBytes: 0 };
       largest.set(key, Math.max(known, replica.bytes));
       sizes.set(replica.topic, {
         bytes: bytes + Math.max(0, replica.bytes - known),
         diskBytes: diskBytes + replica.bytes,
+        ...((remoteBytes ?? replica.remoteBytes) !== undefined && { remoteBytes: (remoteBytes ?? 0) + addedBytes }),
       });
     }
   return sizes;

@@ -1,7 +1,7 @@
 /** Summarizes a topic's retention in one line. */
 import { amountText } from "../../platform/format/setting-values-with-units.js";
 import { commaList } from "../../platform/format/lists.js";
-import type { Config } from "../../client/admin/configs.js";
+import { type Config, valuesOf } from "../../client/admin/configs.js";
 
 /** The effective retention settings. A limit is null if it is unlimited or the cleanup policy ignores it. */
 export interface Retention {
@@ -37,5 +37,14 @@ export function retentionText({ policy, ms, bytes }: Retention, configs: readonl
       : [`up to ${amount("retention.bytes", bytes, "bytes")} per partition (${from("retention.bytes")})`]),
   ];
   const what = policy.includes("compact") ? "the last record of each key" : "records";
-  return `keeps ${what} ${limits.join(" and ") || "forever"}`;
+  const total = `keeps ${what} ${limits.join(" and ") || "forever"}`;
+  const values = valuesOf(configs);
+  if (values.get("remote.storage.enable") !== "true") return total;
+  const local = (["ms", "bytes"] as const).flatMap((unit) => {
+    const name = `local.retention.${unit}`;
+    const value = Number(values.get(name) ?? -1);
+    const text = amount(name, value, unit);
+    return value < 0 ? [] : `${unit === "ms" ? `for ${text}` : `up to ${text} per partition`} (${from(name)})`;
+  });
+  return `${total}; uploaded records also stay on the disks ${local.join(" and ") || "until space is low"}`;
 }

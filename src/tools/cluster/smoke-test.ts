@@ -6,6 +6,7 @@
 import { counted } from "../../platform/base/plurals.js";
 import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { initProducerId } from "../../client/admin/producers.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -16,6 +17,7 @@ import { produce } from "../records/produce.js";
 import { askQuorum } from "../voters/await-quorum-leader.js";
 import { describeMembers, laggingVoters } from "../voters/voter-and-learner-status.js";
 import { createTopic, deleteTopic } from "./topics.js";
+import { checkBucket } from "./check-bucket.js";
 
 const PREFIX = "kontiki-test-";
 const NAME = /^kontiki-test-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-\d+$/;
@@ -63,6 +65,8 @@ export async function testCluster(client: KafkaClient, note: (text: string) => v
     else lines.push({ check: "consume", result: "skipped", detail: "nothing was written" });
     await passes("delete", async () => (await deleteTopic(client, topic)).text);
   }
+  const { state } = client.broker.greeting;
+  if (state?.hasBucket === true || state?.hasTierReport === true) await passes("bucket", () => bucketAccess(client));
   await passes("clean up", () => deleteLeftBehind(client));
   const isFine = lines.every((one) => one.result === "ok");
   return {
@@ -70,6 +74,13 @@ export async function testCluster(client: KafkaClient, note: (text: string) => v
     data: { passed: isFine, checks: lines },
     exitCode: isFine ? 0 : 1,
   };
+}
+
+async function bucketAccess(client: KafkaClient): Promise<string> {
+  const bucket = await withConnections(client, checkBucket);
+  const detail = bucket?.details.join("; ") ?? "no broker with a bucket responds";
+  if (bucket?.result !== "ok") throw new UserError(detail);
+  return detail;
 }
 
 function versions({ broker }: KafkaClient): string {

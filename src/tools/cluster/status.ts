@@ -1,5 +1,8 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../platform/base/terminal-table.js";
+import { counted } from "../../platform/base/plurals.js";
+import { totalSizes } from "../../platform/base/tier-report.js";
+import { describeTier } from "../../client/admin/describe-tier.js";
 import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -17,6 +20,7 @@ import { readLayout } from "./partition-layout.js";
 import { memoryPressures } from "./memory-budget-warnings.js";
 import { readReplication } from "./replication-status.js";
 import { controllerText, quorumText } from "./format-status-sections.js";
+import { readTiers, tierSizesText } from "./tier-status.js";
 
 /** How long to recheck transient problems, such as those after a startup, before reporting them. */
 const SETTLE_MS = 1_500;
@@ -101,12 +105,16 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const replication = await readReplication(states, (id) =>
     nullOnError(brokerClients.atBroker(id, describeReplication)),
   );
+  const tiers = await readTiers(states, (id) =>
+    nullOnError(brokerClients.atBroker(id, (broker) => describeTier(broker, null))),
+  );
+  const tiered = tiers?.topics ?? [];
   const hasQuorum = quorumResponse.kind !== "leaderless";
   const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);
-  const reports = { quorumResponse, states, rejected, settings, revive, adviser, replication };
+  const reports = { quorumResponse, states, rejected, settings, revive, adviser, replication, tiers };
   const { quorum, quorumRack, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
@@ -117,6 +125,9 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
     "",
     ...(quorumResponse.kind === "undescribed" ? controllerText(metadata.controller, states) : quorumText(quorum)),
     ...disksText(disks),
+    ...(tiered.length === 0
+      ? []
+      : [`${counted(tiered.length, "tiered topic")}: ${tierSizesText(totalSizes(tiered))}`, ""]),
     sentence,
     ...(unhealthy.length === 0
       ? []
@@ -143,6 +154,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
     certificates: certificateFindings(states),
     overridden: settings.overridden,
     disks,
+    ...(tiers !== null && { tier: { ...totalSizes(tiered), topics: tiered.length, problems: tiers.problems } }),
     notes,
   };
   const mayPass =

@@ -5,6 +5,7 @@ import { table } from "../../platform/base/terminal-table.js";
 import { valueWithAmount, withoutUnit } from "../../platform/format/setting-values-with-units.js";
 import { listed, named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { totalSizes } from "../../platform/base/tier-report.js";
 import { type Config, describeConfigs, incrementalAlterConfigs, valuesOf } from "../../client/admin/configs.js";
 import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import type { Result } from "../../client/admin/results.js";
@@ -25,7 +26,7 @@ import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/parse-settings.js";
-import { commandOn } from "../common/suggested-commands.js";
+import { adviserFor, commandOn } from "../common/suggested-commands.js";
 import { deleteTopicsById } from "../common/delete-topics-by-id.js";
 import type { CommandResult } from "../common/command-result.js";
 import { type SchemaConsent, schemaLoss } from "../common/schemas-topic-deletion-guard.js";
@@ -35,6 +36,7 @@ import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./disk-pre
 import { topicSizes } from "./disk-usage.js";
 import { retentionOf, retentionText } from "./format-topic-retention.js";
 import { UNDER_PRESSURE } from "./fetch-broker-configs.js";
+import { tierNotes, tiersAt, tierSizesText, tierTable } from "./tier-status.js";
 
 const TIMEOUT_MS = 30_000;
 /** How much longer than the others a broker may take to accept a connection. */
@@ -73,14 +75,19 @@ export async function listTopics(
   const sized = topics
     .map((topic) => ({ ...topic, ...(sizes.get(topic.name) ?? { bytes: 0, diskBytes: 0 }) }))
     .sort((a, b) => b.diskBytes - a.diskBytes);
+  const hasTiers = sized.some(({ remoteBytes }) => remoteBytes !== undefined);
   const rows = sized.map((topic) => [
     ...cells(topic),
     { figure: sizeText(topic.bytes) },
     { figure: sizeText(topic.diskBytes) },
+    ...(hasTiers ? [{ figure: topic.remoteBytes === undefined ? "-" : sizeText(topic.remoteBytes) }] : []),
   ]);
   const notes =
     missing.length === 0 ? [] : [`note: sizes exclude the replicas on ${named("broker", missing)}: no response`];
-  return { text: [table([...LISTED, "SIZE", "ON ALL DISKS"], rows), ...notes].join("\n"), data: sized };
+  return {
+    text: [table([...LISTED, "SIZE", "ON ALL DISKS", ...(hasTiers ? ["IN BUCKET"] : [])], rows), ...notes].join("\n"),
+    data: sized,
+  };
 }
 
 export class TopicExists extends UserError {}
@@ -159,7 +166,8 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   const topic = await existingTopic(client, name, `cannot describe topic ${name}`, "with-rights");
   const configs = isAuthorized(topic.rights, "describe-configs") ? await topicConfigs(client, name) : [];
   const own = configs.filter((config) => config.source === "topic" || SHOWN.includes(config.name));
-  const { starts, ends, sizes, compaction, deletedEarly } = await logsOf(client, topic);
+  const { starts, ends, sizes, compaction, deletedEarly, tiers } = await logsOf(client, topic);
+  const tier = tiers?.topics[0];
   const partitions = topic.partitions.map((one) => {
     const { partition, leader, epoch, replicas, isr, offline } = one;
     const [start = null, end = null] = [starts.get(partitionKey(one)), ends.get(partitionKey(one))];
@@ -173,25 +181,39 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   const retention = retentionOf(configs);
   const bytes = sizes.size < partitions.length ? null : [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const summary = [
-    ...(bytes === null ? [] : [`${sizeText(bytes)} before replication`]),
+    ...(bytes === null || tier !== undefined ? [] : [`${sizeText(bytes)} before replication`]),
     ...(retention === null ? [] : [retentionText(retention, configs)]),
   ];
   const spared = own.some((config) => config.name === UNDER_PRESSURE) ? sparedNotes(name, valuesOf(configs)) : [];
   const text = [
     `${name}  id ${topic.id}`,
     ...(summary.length === 0 ? [] : [`  ${summary.join("; ")}`]),
+    ...(tier === undefined ? [] : [`  ${tierSizesText(tier)}`]),
     ...own.map((config) => `  ${config.name}=${config.value ?? ""}`),
-    table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE", "START", "END", "SIZE"], rows),
+    table(
+      ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE", "START", "END", tier ? "LOCAL" : "SIZE"],
+      rows,
+    ),
+    ...(tier === undefined ? [] : ["", tierTable(tier)]),
     ...(compaction.length === 0 ? [] : ["", compactionTable(compaction)]),
     ...(deletedEarly.length === 0 ? [] : ["", deletedEarlyTable(deletedEarly)]),
-    ...[...deletedEarlyNotesFor(client, deletedEarly), ...spared].map((note) => `note: ${note}`),
+    ...[...deletedEarlyNotesFor(client, deletedEarly), ...spared, ...tierNotes(tiers, adviserFor(null))].map(
+      (note) => `note: ${note}`,
+    ),
   ].join("\n");
   const shown = Object.fromEntries(own.map((config) => [config.name, config.value]));
-  return { text, data: { name, id: topic.id, configs: shown, partitions, compaction, deletedEarly, bytes, retention } };
+  const data = { name, id: topic.id, configs: shown, partitions, compaction, deletedEarly, bytes, retention };
+  return {
+    text,
+    data: {
+      ...data,
+      ...(tier && { tier: { ...totalSizes([tier]), partitions: tier.partitions, problems: tiers?.problems } }),
+    },
+  };
 }
 
 /** Reads the partitions' offsets and disk usage. Omits data that a broker does not return or this user may not see. */
-function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
+function logsOf(client: KafkaClient, { name, partitions }: TopicDescription) {
   const look = async (cluster: ClusterClient) => {
     const { clients } = await cluster.everyBroker(undefined, GRACE_MS);
     const offsets = async (spec: "earliest" | "latest") => {
@@ -202,7 +224,13 @@ function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
       return new Map(found);
     };
     const [starts, ends] = [await offsets("earliest"), await offsets("latest")];
-    return { starts, ends, ...(await topicOnDisks((await client.may("describe")) ? clients : new Map(), partitions)) };
+    const tiers = await tiersAt(clients, [name]);
+    return {
+      starts,
+      ends,
+      tiers,
+      ...(await topicOnDisks((await client.may("describe")) ? clients : new Map(), partitions)),
+    };
   };
   return withClusterClient(client, look);
 }

@@ -17,6 +17,7 @@ import { rounded, trafficOf } from "./activity/traffic.js";
 import { type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
 import { groupLags, undoneOf, withReasons } from "./group-lag.js";
 import { largest, pageOf, ROW_COST_MS } from "./paging.js";
+import { loadTiers } from "./activity/tiered-topics.js";
 
 const LAGGING_MAX = 5;
 const TROUBLES_MAX = 10;
@@ -50,6 +51,7 @@ export async function overview(
     const { quorum, problems, sentence, notes } = diagnose(assessment, {
       quorumResponse: seen.quorum,
       replication: seen.replication,
+      tiers: await loadTiers(visit, null),
       states,
       rejected,
       settings,

@@ -1,5 +1,8 @@
 /** The console's topic list, and the detail view with partitions, traffic, settings and consumer groups. */
 import { SPANS } from "../../platform/base/counter-history.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { addressText } from "../../platform/world/host-port-format.js";
+import { type TierSizes, totalSizes } from "../../platform/base/tier-report.js";
 import type {
   PartitionRow,
   PartitionSort,
@@ -30,6 +33,9 @@ import { groupLags } from "./group-lag.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
 import { describeEvents } from "../../client/admin/broker-diagnostics-and-unregister.js";
 import { eventText } from "../events/event-text.js";
+import { codeOf, TIER_EFFECTS, tierNotes, type TierProblem } from "../cluster/tier-status.js";
+import { adviserFor } from "../common/suggested-commands.js";
+import { loadTiers } from "./activity/tiered-topics.js";
 
 export const TOPIC_SORTS: { readonly [sort in TopicSort]: SortKey<TopicRow> } = {
   name: ({ name }) => name,
@@ -48,15 +54,34 @@ export function topicsView(client: KafkaClient, memory: ViewCache, query: Topics
       const logs = await loadLogs(visit, null);
       return { ...logs, value: new Map(Array.from(logs.value, ([name, one]) => [name, one.totals()])) };
     });
+    const tiers = await loadTiers(visit, null);
+    const tiered = new Map(tiers?.topics.map((one) => [one.name, one]));
+    const problems = groupBy(tiers?.problems ?? [], ({ topic }) => topic);
     const matches = matcher(query);
     const isListed = ({ name, isInternal }: TopicLayout) =>
-      query.unhealthy === true ? census.topics.has(name) : query.internal === true || !isInternal;
+      query.unhealthy === true ? census.topics.has(name) || problems.has(name) : query.internal === true || !isInternal;
     const rows = census.assessment.layout
       .filter((topic) => isListed(topic) && matches(topic.name))
-      .map((topic) => topicRow(topic, census, totals.get(topic.name)));
+      .map((topic) => topicRow(topic, census, totals.get(topic.name)))
+      .map((row) => withTier(row, tiered.get(row.name), problems.get(row.name)));
     visit.spend(rows.length * ROW_COST_MS);
     return { topics: pageOf(rows, TOPIC_SORTS[query.sort ?? "name"], query) };
   });
+}
+
+/** Adds the sizes of a tiered topic or partition, and its problems if they are graver than those of its replicas. */
+function withTier<Row extends TopicRow | PartitionRow>(
+  row: Row,
+  sizes?: TierSizes,
+  problems: readonly TierProblem[] = [],
+): Row {
+  if (sizes === undefined) return row;
+  const sized = { ...row, tier: totalSizes([sizes]) };
+  const lost = problems.find(({ code }) => code === "object-lost");
+  const [worst, health] = lost === undefined ? ([problems[0], "degraded"] as const) : ([lost, "impaired"] as const);
+  if (worst === undefined || HEALTHS.indexOf(health) <= HEALTHS.indexOf(row.health)) return sized;
+  if (!("unhealthy" in row)) return { ...sized, health, reason: TIER_EFFECTS[codeOf(worst)] };
+  return { ...sized, health, unhealthy: Math.max(row.unhealthy, new Set(problems.map((one) => one.partition)).size) };
 }
 
 function topicRow(
@@ -102,10 +127,14 @@ export async function topicView(
     const [layout] = seen.assessment.layout;
     if (layout === undefined) throw unknown(name);
     const logs = (await logsIn(visit, seen.answers, [name])).value.get(name);
+    const tiers = await loadTiers(visit, [name]);
+    const tiered = new Map(tiers?.topics[0]?.partitions.map((one) => [one.partition, one]));
+    const problems = tiers?.problems.filter(({ topic }) => topic === name) ?? [];
+    const byPartition = groupBy(problems, ({ partition }) => partition);
     const reasons = new Map(seen.assessment.unhealthy.map((one) => [one.partition, one]));
     const rows = layout.partitions.map(({ leaderId, replicaNodes, isrNodes }, partition): PartitionRow => {
       const reason = reasons.get(partition) ?? null;
-      return {
+      const row: PartitionRow = {
         partition,
         leader: leaderId < 0 ? null : leaderId,
         replicas: replicaNodes,
@@ -115,13 +144,17 @@ export async function topicView(
         ...(logs?.bounds(partition) ?? { start: null, end: null }),
         bytes: logs?.bytes[partition] ?? null,
       };
+      return withTier(row, tiered.get(partition), byPartition.get(partition));
     });
     visit.spend(3 * COSTS.request + rows.length * COSTS.row);
     const deletedEarly = seen.assessment.disks.deletedEarly.filter(({ topic }) => topic === name);
     const listed = query.unhealthy === true ? rows.filter(({ reason }) => reason !== null) : rows;
     return {
-      topic: topicRow(layout, seen, logs?.totals()),
-      notes: deletedEarlyNotesFor(client, deletedEarly),
+      topic: withTier(topicRow(layout, seen, logs?.totals()), tiers?.topics[0], problems),
+      notes: [
+        ...deletedEarlyNotesFor(client, deletedEarly),
+        ...tierNotes(tiers, adviserFor(addressText(client.address), "console")),
+      ],
       partitions: pageOf(listed, PARTITION_SORTS[query.sort ?? "health"], query),
       traffic: trafficOf(visit, seen.answers, SPANS[span]),
       settings,

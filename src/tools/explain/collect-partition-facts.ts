@@ -10,6 +10,7 @@ import { describeLogDirs } from "../../client/admin/log-dirs.js";
 import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import { listPartitionReassignments } from "../../client/admin/reassignments.js";
 import { describeReplication } from "../../client/admin/describe-replication-progress.js";
+import { describeTier } from "../../client/admin/describe-tier.js";
 import { eligibleLeaderReplicas, type Metadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
@@ -17,6 +18,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { corruptReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
 import type { ClusterDisks } from "../cluster/disk-usage.js";
 import { readReplication } from "../cluster/replication-status.js";
+import { readTiers, unansweredLines } from "../cluster/tier-status.js";
 import { missingTexts } from "../events/event-text.js";
 import type { BrokerFacts, ClusterFacts, LocatedPartition } from "./diagnosis-input-types.js";
 import { holdingTransactions } from "./collect-transaction-facts.js";
@@ -73,7 +75,9 @@ export async function inspect(
   survey: ClusterProbe,
   { metadata, partitions, events: filters }: Inspection,
 ): Promise<{ readonly cluster: ClusterFacts; readonly partitions: readonly LocatedPartition[] }> {
-  const [noQuorum, views, directories, settings, adding, elr, transactions, replication] = await Promise.all([
+  const states = Array.from(survey.probes, ([id, { state }]) => [id, state] as const);
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const [noQuorum, views, directories, settings, adding, elr, transactions, replication, tiers] = await Promise.all([
     survey.noQuorum(),
     eventsOf(survey, filters),
     directoriesOf(survey, partitions),
@@ -81,11 +85,10 @@ export async function inspect(
     addedReplicas(survey, partitions),
     eligibleReplicas(survey, partitions),
     holdingTransactions(survey, partitions),
-    readReplication(
-      Array.from(survey.probes, ([id, { state }]) => [id, state] as const),
-      (id) => survey.at(id, describeReplication),
-    ),
+    readReplication(states, (id) => survey.at(id, describeReplication)),
+    readTiers(states, (id) => survey.at(id, (broker) => describeTier(broker, topics))),
   ]);
+  for (const line of unansweredLines(tiers)) survey.unknown.add(line);
   for (const id of replication.unanswered)
     survey.unknown.add(`broker ${id} did not report whether its partitions are stalled`);
   const [corrupt, troubleOf, disks] = [
@@ -108,6 +111,7 @@ export async function inspect(
       brokers: new Map(brokers.map((one) => [one.id, one])),
       noQuorum,
       replication,
+      tiers,
       isOnZooKeeper: survey.isOnZooKeeper,
       events: events.sort((a, b) => a.atMs - b.atMs),
       ...survey.options,

@@ -16,6 +16,7 @@ import { concerns } from "./diagnose-replica.js";
 import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./diagnosis-input-types.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./finding-helpers.js";
+import { tierObstacle } from "./diagnose-tier.js";
 
 /** The maximum number of unavailable partitions to diagnose. A few broker failures explain all of them. */
 const UNSERVED_MAX = 100;
@@ -86,6 +87,7 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
   const found =
     (corruptFrom !== null && position <= corruptFrom ? corruption(cluster, reading) : null) ??
+    tierObstacle(cluster, reading, position) ??
     (isAtStable ? openTransaction(cluster, reading) : null) ??
     (position >= offsets.end - 1 ? stalled(cluster, reading) : null);
   return found && { ...found, evidence: [where, ...found.evidence] };

@@ -12,6 +12,7 @@ import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, GRACE_PERIOD_MS } from "./diagnosis-input-types.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { gravestFirst, pastEvent, records, remedy } from "./finding-helpers.js";
+import { tierEvidence, tierTroubles } from "./diagnose-tier.js";
 
 const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
 
@@ -36,6 +37,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     ...others,
     unread?.cause === "partition-stalled" ? null : stalled(cluster, partition),
     openTransaction(cluster, partition),
+    ...tierTroubles(cluster, partition),
     memoryFull(
       "partition",
       partitionKey(partition),
@@ -55,7 +57,10 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
       : [noQuorum(cluster, `${partitionKey(partition)} ${effect}`, stuck ? "error" : "warning")]),
     ...findings,
   ];
-  return [{ ...first, evidence: [placeText(partition), ...first.evidence] }, ...rest];
+  return [
+    { ...first, evidence: [placeText(partition), ...tierEvidence(cluster, partition), ...first.evidence] },
+    ...rest,
+  ];
 }
 
 function troublesOf(cluster: ClusterFacts, partition: PartitionFacts): ReadonlyMap<number, Trouble> {

@@ -7,6 +7,7 @@ import type { ReportedState } from "../../client/cluster/single-broker-client.js
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
 import type { Replication } from "../cluster/replication-status.js";
+import type { Tiers } from "../cluster/tier-status.js";
 
 /**
  * Records and transactions younger than this do not count as delayed. It is twice the clients' default commit interval.
@@ -41,6 +42,7 @@ export interface ClusterFacts extends ExplainOptions {
   readonly noQuorum: string | null;
   readonly isOnZooKeeper: boolean;
   readonly replication?: Replication;
+  readonly tiers?: Tiers | null;
   /** Sorted oldest first. */
   readonly events: readonly ClusterEvent[];
 }

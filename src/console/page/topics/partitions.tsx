@@ -8,6 +8,11 @@ import { useSession } from "../kit/session.js";
 import { type Column, type Order, Table } from "../kit/table.js";
 import { Amount, HEALTH_TONES, None } from "../kit/links-and-labels.js";
 
+const TIER_COLUMNS: readonly Column<PartitionRow>[] = [
+  { title: "In bucket", number: true, wide: true, cell: ({ tier }) => <Amount of={tier?.remoteBytes} as={bytes} /> },
+  { title: "Upload lag", number: true, wide: true, cell: ({ tier }) => <Amount of={tier?.lagBytes} as={bytes} /> },
+];
+
 export function Partitions({ view: { topic, partitions, may }, order }: { view: TopicView; order: Order }) {
   const move: Column<PartitionRow> = {
     title: "Change",
@@ -41,7 +46,14 @@ export function Partitions({ view: { topic, partitions, may }, order }: { view: 
         return <a href={topicHref(topic.name, "records", { partition })}>{count(end - start)}</a>;
       },
     },
-    { title: "Size", sort: "bytes", number: true, wide: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
+    {
+      title: topic.tier ? "Local" : "Size",
+      sort: "bytes",
+      number: true,
+      wide: true,
+      cell: (row) => <Amount of={row.bytes} as={bytes} />,
+    },
+    ...(topic.tier ? TIER_COLUMNS : []),
     ...(useSession().allowsChanges ? [move] : []),
   ];
   return (

@@ -80,7 +80,8 @@ function summary({ topic }: TopicView): string {
     `${plural(topic.partitions, "partition")} with ${plural(topic.replicationFactor, "replica")}`,
     topic.unhealthy > 0 && `${count(topic.unhealthy)} not healthy`,
     topic.records !== null && plural(topic.records, "offset"),
-    topic.bytes !== null && bytes(topic.bytes),
+    topic.bytes !== null && `${bytes(topic.bytes)}${topic.tier ? " local" : ""}`,
+    topic.tier !== undefined && `${bytes(topic.tier.remoteBytes)} in the bucket`,
   ]
     .filter((part) => part !== false)
     .join(" · ");

@@ -59,6 +59,13 @@ function NoTopics() {
   );
 }
 
+const IN_BUCKET: Column<TopicRow> = {
+  title: "In bucket",
+  number: true,
+  wide: true,
+  cell: ({ tier }) => <Amount of={tier?.remoteBytes} as={bytes} />,
+};
+
 const COLUMNS: readonly Column<TopicRow>[] = [
   { title: "Topic", sort: "name", cell: ({ name }) => <TopicLink name={name} /> },
   {
@@ -70,6 +77,7 @@ const COLUMNS: readonly Column<TopicRow>[] = [
   { title: "Replicas", number: true, wide: true, cell: ({ replicationFactor }) => replicationFactor },
   { title: "Offsets", sort: "records", number: true, wide: true, cell: ({ records }) => <Amount of={records} /> },
   { title: "Size", sort: "bytes", number: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
+  IN_BUCKET,
   {
     title: "In",
     sort: "bytesIn",
@@ -87,5 +95,6 @@ const COLUMNS: readonly Column<TopicRow>[] = [
 ];
 
 export function TopicTable(props: { rows: readonly TopicRow[]; empty: ComponentChildren; order?: Order }) {
-  return <Table label="Topics" rowKey={({ name }) => name} columns={COLUMNS} {...props} />;
+  const columns = COLUMNS.filter((column) => column !== IN_BUCKET || props.rows.some(({ tier }) => tier));
+  return <Table label="Topics" rowKey={({ name }) => name} columns={columns} {...props} />;
 }
