@@ -18,10 +18,12 @@ import type { BlockContent, BlockPlace, RemoteLog } from "./remote-log.js";
 import { selectBatches } from "./select-batches.js";
 
 const TICK_MS = 250;
-/** How long an unread block is safe from a waiting reader, and how long a failed download is not repeated. */
+/** How long a downloaded block is safe from a waiting reader, and how long a failed download is not repeated. */
 const HOLD_MS = 1_000;
-/** Any block is evicted after this time without use. */
+/** A block is evicted after this time without use. */
 const IDLE_MS = 10_000;
+/** A consumer that received other partitions meanwhile may take `max.poll.interval.ms` to return for its block. */
+const AWAITED_MS = 300_000;
 /** Smaller blocks count as this size, which bounds their number. */
 const BLOCK_MIN_BYTES = 64 * 1024;
 /** Further reads of a partition are not queued, and succeed on a later fetch. */
@@ -41,6 +43,7 @@ class Block {
   content: BlockContent | null = null;
   /** The memory that the block holds while it is loading or ready. */
   bytes = BLOCK_BYTES;
+  readyMs = 0;
   /** Stays set during retries. */
   failedMs: number | null = null;
   /** The number of blocks that were read ahead of its predecessor. */
@@ -53,6 +56,11 @@ class Block {
     public usedMs: number,
   ) {
     this.end = from + 1;
+  }
+
+  get idleMaxMs(): number {
+    if (this.state === "queued") return 2 * HOLD_MS;
+    return this.state === "ready" && this.use === "awaited" ? AWAITED_MS : IDLE_MS;
   }
 }
 
@@ -138,18 +146,18 @@ export class BlockCache {
 
   #admit(): void {
     for (const block of this.#queued) {
-      // A block above the limit is loaded alone.
-      if (!this.#makeSpace(block.bytes, HOLD_MS) && this.#memory.bytes > 0) return;
+      // A block above the limit is loaded alone. Use does not extend the hold, or slow readers would keep all memory.
+      if (!this.#makeSpace(block.bytes, ({ readyMs }) => readyMs + HOLD_MS) && this.#memory.bytes > 0) return;
       this.#queued.delete(block);
       this.world.own(this.#load(block), "downloading a block");
     }
   }
 
-  #makeSpace(bytes: number, idleMs: number): boolean {
+  #makeSpace(bytes: number, heldUntilMs: (block: Block) => number): boolean {
     const fits = () => this.#memory.bytes + bytes <= this.#limitBytes;
     const nowMs = this.world.clock.nowMs();
     for (const block of this.#ready) if (!fits() && block.use === "finished") this.#evict(block);
-    for (const block of this.#ready) if (!fits() && nowMs - block.usedMs >= idleMs) this.#evict(block);
+    for (const block of this.#ready) if (!fits() && nowMs >= heldUntilMs(block)) this.#evict(block);
     return fits();
   }
 
@@ -180,6 +188,7 @@ export class BlockCache {
       await this.throttle(place?.entry.bytes ?? 0);
       block.content = place === undefined ? null : await remote.download(place);
       block.state = "ready";
+      block.readyMs = this.world.clock.nowMs();
       this.#ready.add(block);
       this.#count(block.bytes);
     } catch (error) {
@@ -210,7 +219,7 @@ export class BlockCache {
     for await (const place of remote.blocks(row, isAhead)) {
       let block = this.#find(source, from);
       if (block === undefined) {
-        if (this.#queued.size > 0 || !this.#makeSpace(bytesOf(place), IDLE_MS)) return;
+        if (this.#queued.size > 0 || !this.#makeSpace(bytesOf(place), ({ usedMs }) => usedMs + IDLE_MS)) return;
         block = this.#add(source, from);
         block.bytes = bytesOf(place);
         this.world.own(this.#load(block, place), "downloading a block ahead");
@@ -227,8 +236,7 @@ export class BlockCache {
     for (const [{ replica }, blocks] of this.#bySource) {
       if ([...blocks].some(({ state }) => state === "queued" || state === "failed")) replica.notifyMoved();
       for (const block of blocks)
-        if (block.state !== "loading" && nowMs - block.usedMs >= (block.state === "queued" ? 2 * HOLD_MS : IDLE_MS))
-          this.#evict(block);
+        if (block.state !== "loading" && nowMs - block.usedMs >= block.idleMaxMs) this.#evict(block);
     }
     this.#admit();
     if (this.#bySource.size > 0) this.#tick.ask();

@@ -1,0 +1,33 @@
+/** Slow readers of the bucket neither starve nor starve others. */
+import { expect, test } from "vitest";
+import { MEMORY } from "../../../src/broker/tier/bucket.js";
+import { BLOCK_BYTES } from "../../../src/broker/tier/object-formats.js";
+import { range, TieredStage } from "./tiered-stage.js";
+
+test("a slow consumer whose local partition always has records also receives those in the bucket", async () => {
+  const stage = await TieredStage.make({}, [1]);
+  await stage.create("local", {}, [1]);
+  await stage.write(1, { topic: "local" });
+  await stage.write(5);
+  await stage.offloaded();
+  await stage.fetch({ t: 0, local: 0 });
+  await stage.sim.sleep(30_000);
+  const [found] = await stage.fetch({ t: 0, local: 0 });
+  expect(found?.bytes).toBeGreaterThan(0);
+});
+
+test("readers that stay within their blocks do not keep the memory from another reader", async () => {
+  const stage = await TieredStage.make({ "internal.segment.bytes": String(BLOCK_BYTES) }, [1]);
+  const count = Math.ceil((stage.services().tier.bucket.share.limitBytes * MEMORY.blocks) / 1e6) + 1;
+  await stage.write(2 * count + 1, { bytes: 500_000 });
+  await stage.offloaded();
+  const waiting = new Set(range(0, count));
+  for (let round = 0; round < 20 && waiting.size > 0; round++)
+    await Promise.all(
+      range(0, count).map(async (reader) => {
+        const [found] = await stage.fetch({ t: 2 * reader }, 1);
+        if (found?.bytes !== 0) waiting.delete(reader);
+      }),
+    );
+  expect([...waiting]).toEqual([]);
+});
