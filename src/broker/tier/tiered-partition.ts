@@ -194,7 +194,9 @@ export class TieredPartition implements BlockSource {
     if (!isLeading()) return;
     const replaces = this.row.generation;
     this.#described = null;
-    const { row, topic } = await new Upload(this.parts, this, isLeading).run(nextUpload(this.#due()), this.#topic);
+    const [upload, due] = [new Upload(this.parts, this, isLeading), nextUpload(this.#due())];
+    if (this.#failures.has("upload")) await upload.checkBeforeRetry(due);
+    const { row, topic } = await upload.run(due, this.#topic);
     if (isLeading())
       await this.#commit({ op: "manifest", replaces, row }, () => this.row.generation > replaces, Infinity);
     if (this.row.manifest === row.manifest) this.#described = JSON.stringify([row.start, topic]);

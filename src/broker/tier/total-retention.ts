@@ -31,7 +31,7 @@ export async function findExpired(
   const isContiguous = !hasRecords(row) || (local[0]?.base ?? 0) <= row.end;
   // The size of a partly uploaded segment's remainder is unknown. Omitting it only retains more.
   const pending = local
-    .filter(({ next }) => isContiguous && next > pendingFrom(row))
+    .filter(({ next }) => next > pendingFrom(row))
     .map((segment) => (segment.base < uploadedEnd ? { ...segment, bytes: 0 } : segment));
   let pendingBytes = pending.reduce((sum, { bytes }) => sum + bytes, 0);
   let found: Expiration | null = null;
@@ -48,6 +48,8 @@ export async function findExpired(
     const newerBytes = (manifest?.endPosition ?? 0) - position - bytes + pendingBytes;
     if (!expires({ ...segment, maxTimestampMs }, newerBytes)) return found;
   }
+  // Local segments count toward the size, but their age says nothing about the records in a gap before them.
+  if (!isContiguous) return found;
   for (const segment of pending) if (!expires(segment, (pendingBytes -= segment.bytes))) break;
   return found;
 }

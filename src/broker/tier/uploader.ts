@@ -9,8 +9,16 @@ import { divergesFrom } from "../replication/leader/align-with-tier.js";
 import { isCorruption, onCorruption, readIntact } from "../replication/leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { BlockSource } from "./block-cache.js";
+import { isReferenced } from "./find-garbage.js";
 import { GenerationWriter } from "./generation-writer.js";
-import { BLOCK_BYTES, type Manifest, type SegmentList, spanOf, type TopicDescription } from "./object-formats.js";
+import {
+  BLOCK_BYTES,
+  generationOf,
+  type Manifest,
+  type SegmentList,
+  spanOf,
+  type TopicDescription,
+} from "./object-formats.js";
 import type { LocalSegment } from "./segment-rules.js";
 
 /** A manifest with this many segments moves them to a page. */
@@ -20,6 +28,12 @@ const PAGE_SEGMENTS = 128;
 export class UploadStopped extends Error {
   override readonly name = "UploadStopped";
 }
+
+/** Another replica may still have the records, so they are never skipped. */
+const missingOffsets = (which: string, to: number) =>
+  new UploadStopped(
+    `offsets ${which} are neither in the bucket nor on the leader: move the leadership to another replica, or delete the records below offset ${to}`,
+  );
 
 export interface UploadParts extends Pick<ReplicaManagerParts, "coordination" | "directories"> {
   readonly uploadMemory: MemoryPool;
@@ -45,6 +59,19 @@ export class Upload {
     this.#leaderEpoch = replica.epoch;
     this.#from = Math.max(pendingFrom(row), replica.log.start);
     this.#writer = new GenerationWriter(remote, row.generation + 1, parts.uploadMemory);
+  }
+
+  /**
+   * Tries the steps that can fail permanently after objects were written. Failed attempts become garbage only with the
+   * next commit, so endless retries would fill the bucket. @throws ObjectStoreError, UploadStopped
+   */
+  async checkBeforeRetry(due: readonly LocalSegment[]): Promise<void> {
+    const { remote, replica } = this.source;
+    for (const { base, next } of due)
+      for (const at of [replica.corruptFrom ?? -1, next - 1])
+        if (at >= Math.max(base, this.#from) && at < next) (await this.#read(at, next)).release();
+    for await (const { key, bytes } of remote.objects(this.#writer.generation))
+      if (bytes > 0) return await remote.bucket.get(key, () => undefined, { start: 0, end: 1 });
   }
 
   /** @returns the manifest to commit. @throws ObjectStoreError, UploadStopped */
@@ -99,15 +126,27 @@ export class Upload {
     const later = await remote.laterManifest(this.#row);
     if (later === null || !hasRecords(later.row) || later.row.end <= gap.from) {
       if (!hasRecords(this.#row)) return null;
-      // Another replica may still have the records, so they are never skipped.
-      throw new UploadStopped(
-        `offsets ${gap.from} to ${gap.to - 1} are neither in the bucket nor on the leader: move the leadership to another replica, or delete the records below offset ${gap.to}`,
-      );
+      throw missingOffsets(`${gap.from} to ${gap.to - 1}`, gap.to);
     }
     if (later.row.end > log.end || divergesFrom(log, later.row))
       throw new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');
+    if (await this.#referencesGarbage(later))
+      throw new UploadStopped(
+        `the leader lacks offsets ${gap.from} to ${gap.to - 1}, and their objects may be deleted: move the leadership to another replica, or run "kontiki tier restore --dry-run"`,
+      );
     logger.warn(gap, "adopting a later manifest from the bucket, because the metadata does not cover these offsets");
     return later;
+  }
+
+  /** Since the rollback, a leader that still had the records may have committed the same generations again. */
+  async #referencesGarbage(later: Manifest): Promise<boolean> {
+    const { remote } = this.source;
+    const { start, generation } = this.#row;
+    const current = await remote.manifest(this.#row);
+    for await (const { id } of remote.segments(later, ({ next }) => next > start))
+      if (generationOf(id) <= generation && (current === null || !(await isReferenced(remote, current, id))))
+        return true;
+    return false;
   }
 
   async #extend(previous: SegmentList | null, start: number, due: readonly LocalSegment[]): Promise<SegmentList> {
@@ -141,7 +180,14 @@ export class Upload {
     });
     if (read === "CORRUPT_MESSAGE") throw new UploadStopped(`the local log is corrupt at offset ${from}`);
     if (read === null || typeof read === "string") throw new UploadStopped();
-    await this.parts.throttleUpload(bytesTotal(read.parts));
+    const bytes = bytesTotal(read.parts);
+    // A gap that compaction has not left is a lost segment file. After its upload, followers would delete their copies.
+    const hasFollowers = replica.role.name !== "leader" || replica.role.view.followers.size > 0;
+    if (bytes === 0 && upTo > log.parts.state.compactedTo && hasFollowers) {
+      read.release();
+      throw missingOffsets(`just below ${upTo}`, upTo);
+    }
+    await this.parts.throttleUpload(bytes);
     return read;
   };
 }
