@@ -1,5 +1,5 @@
 /** Three nodes in simulated time with a tiered topic "t". A record's value is its offset, and a segment has four. */
-import { afterEach, expect } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import type { Replica } from "../../../src/broker/replication/replica.js";
 import type { FetchedPartition, FetchItem } from "../../../src/broker/replication/request-types.js";
 import { headersOf } from "../../../src/broker/tier/select-batches.js";
@@ -20,19 +20,12 @@ export const T0 = { topic: "t", partition: 0 };
 export const TIERED = { "remote.storage.enable": "true", "local.retention.bytes": "1" };
 export const range = (from: number, end: number): number[] => Array.from({ length: end - from }, (_, i) => from + i);
 
-let current: TieredStage | undefined;
-afterEach(async () => {
-  const faults = current?.faults;
-  await current?.end();
-  expect(faults).toEqual([]);
-});
-
 export class TieredStage extends LiveCluster {
   readonly bucket = this.sim.bucket;
   readonly requests: BucketRequest[] = [];
 
   static async make(topic: Settings = {}, replicas = [1, 2, 3], broker: Settings = {}): Promise<TieredStage> {
-    const stage = (current = new TieredStage(3, {
+    const stage = new TieredStage(3, {
       "remote.log.storage.url": "s3://bucket/prefix",
       "remote.log.manager.task.interval.ms": "1000",
       "log.retention.check.interval.ms": "1000",
@@ -41,7 +34,12 @@ export class TieredStage extends LiveCluster {
       "auto.leader.rebalance.enable": "false",
       "min.insync.replicas": "1",
       ...broker,
-    }));
+    });
+    onTestFinished(async () => {
+      const { faults } = stage;
+      await stage.end();
+      expect(faults).toEqual([]);
+    });
     stage.bucket.onRequest = (request) => void stage.requests.push(request);
     await stage.start();
     await stage.create("t", { ...TIERED, "internal.segment.bytes": "5000", "retention.ms": "-1", ...topic }, replicas);
