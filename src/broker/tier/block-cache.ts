@@ -12,6 +12,7 @@ import type { World } from "../../platform/world/side-effects-interface.js";
 import { DeferredTask } from "../replication/deferred-task.js";
 import type { Replica } from "../replication/replica.js";
 import type { TierRange, TierRead } from "../replication/tier-interface.js";
+import { BlockMemory } from "./block-memory.js";
 import { type Bucket, MEMORY, storeError } from "./bucket.js";
 import { BLOCK_BYTES } from "./object-formats.js";
 import type { BlockContent, BlockPlace, RemoteLog } from "./remote-log.js";
@@ -41,6 +42,7 @@ class Block {
   end: number;
   /** Null for a ready block if the range has no records. */
   content: BlockContent | null = null;
+  memory: BlockMemory | null = null;
   /** The memory that the block holds while it is loading or ready. */
   bytes = BLOCK_BYTES;
   readyMs = 0;
@@ -101,7 +103,8 @@ export class BlockCache {
       return block.failedMs === null ? "downloading" : "failed";
     }
     if (block.content === null) return this.read(source, { ...range, from: block.end });
-    const read = selectBatches(block.content, { ...range, upTo: Math.min(range.upTo, block.end) });
+    const selected = selectBatches(block.content, { ...range, upTo: Math.min(range.upTo, block.end) });
+    const read = block.memory?.lend(selected) ?? selected;
     if (block.use === "unread" || block.use === "awaited")
       this.world.own(this.#readAhead(block).catch(storeError), "reading ahead in the bucket");
     block.use = read.next < block.end ? "begun" : "finished";
@@ -162,6 +165,7 @@ export class BlockCache {
   }
 
   #evict(block: Block): void {
+    block.memory?.release();
     if (this.#ready.delete(block)) this.#count(-block.bytes);
     this.#queued.delete(block);
     const blocks = this.#bySource.get(block.source);
@@ -187,6 +191,7 @@ export class BlockCache {
       if (block.bytes > 1.25 * reservedBytes) return this.#enqueue(block);
       await this.throttle(place?.entry.bytes ?? 0);
       block.content = place === undefined ? null : await remote.download(place);
+      block.memory = block.content && new BlockMemory(block.content.batches.buffer);
       block.state = "ready";
       block.readyMs = this.world.clock.nowMs();
       this.#ready.add(block);
