@@ -60,3 +60,11 @@ test("leader epochs skip ahead once per quorum recovery", () => {
   });
   expect(epochs).toEqual([0, 100_000, 100_000, 200_000].map((epoch) => [epoch, epoch]));
 });
+
+test("a restore from a recovered cluster does not count as this cluster's recovery", () => {
+  const model = new TierModel();
+  const fields = { prefix, broker, rows: [row, EMPTY_ROW], nextProducerId: 2n ** 40n + 5n, validateOnly: false };
+  model.run({ kind: "restore-tiered-topic", topic: newTopic("a", {}), ...fields });
+  expect(model.tier("a")?.prefix).toBe(prefix);
+  expect([...batchesAfterRecovery(model.image, 1)]).toHaveLength(1);
+});

@@ -8,7 +8,7 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 
 const EPOCH_LEAP = 100_000;
-const PRODUCER_ID_LEAP = 2n ** 40n;
+export const PRODUCER_ID_LEAP = 2n ** 40n;
 const BATCH_PARTITIONS = 10_000;
 
 /** @param recoveries how often the quorum was recovered. The last batch records that the skip is complete. */

@@ -5,6 +5,7 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { EMPTY_ROW, topicIdAt, type TierRow } from "../../metadata/tier-table.js";
 import type { AdminReply, CommandOf } from "../admin-command-types.js";
+import { PRODUCER_ID_LEAP } from "./after-quorum-recovery.js";
 import type { DecideContext, Decision } from "./context.js";
 import { decideTierUpdate } from "./tier-updates.js";
 import { decideCreateTopics } from "./topics.js";
@@ -20,7 +21,9 @@ function skipProducerIds(
   image: ClusterImage,
   { nextProducerId: next, broker }: CommandOf<"restore-tiered-topic" | "adopt-manifest">,
 ): readonly MetadataRecord[] {
-  return next > image.nextProducerId ? [{ kind: "producer-ids", next, broker }] : [];
+  // Ids from another cluster's quorum recovery would make this cluster's own recovery skip none.
+  const isSameRange = next / PRODUCER_ID_LEAP === image.nextProducerId / PRODUCER_ID_LEAP;
+  return isSameRange && next > image.nextProducerId ? [{ kind: "producer-ids", next, broker }] : [];
 }
 
 export function decideRestoreTopic(
