@@ -34,7 +34,7 @@ export interface LogDir {
   readonly keepsKafkaFiles?: true;
 }
 
-/** Only Kontiki brokers report the last four fields. */
+/** Only Kontiki brokers report the last five fields. */
 export interface ReplicaLog extends TopicPartition {
   readonly bytes: number;
   /** Whether this is a future replica, which will replace the replica in another directory. */
@@ -47,6 +47,8 @@ export interface ReplicaLog extends TopicPartition {
   readonly moveFailure: string | null;
   /** The partition's size in the bucket. Present only for a tiered topic. */
   readonly remoteBytes?: number;
+  /** The part of `bytes` that is also in the bucket. The broker deletes it when disk space is low. */
+  readonly uploadedBytes?: number;
 }
 
 export interface Compaction {
@@ -128,15 +130,27 @@ function replicaLogOf(topic: string, log: DescribedDir["topics"][number]["partit
     compaction,
     damagedFrom: log.damagedFrom < 0n ? null : Number(log.damagedFrom),
     moveFailure: log.moveFailure,
-    ...(log.remoteBytes >= 0n && { remoteBytes: Number(log.remoteBytes) }),
+    ...(log.remoteBytes >= 0n && { remoteBytes: Number(log.remoteBytes), uploadedBytes: Number(log.uploadedBytes) }),
   };
 }
 
+/** The bytes that only the disks have, which a new replica must copy. */
+export const diskOnlyBytes = ({ bytes, uploadedBytes = 0 }: ReplicaLog): number => Math.max(0, bytes - uploadedBytes);
+
+/** The size in both tiers, which `retention.bytes` limits. */
+export const retainedBytes = (log: ReplicaLog): number => diskOnlyBytes(log) + (log.remoteBytes ?? 0);
+
+export const uploadedBytesOf = (logs: readonly ReplicaLog[]): number =>
+  logs.reduce((sum, { uploadedBytes = 0 }) => sum + uploadedBytes, 0);
+
 /** The size of each partition in these directories, by `partitionKey`. */
-export function partitionSizes(dirs: readonly LogDir[]): ReadonlyMap<string, number> {
+export function partitionSizes(
+  dirs: readonly LogDir[],
+  sizeOf = (log: ReplicaLog) => log.bytes,
+): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>();
   for (const { replicas } of dirs)
-    for (const replica of replicas) if (!replica.isFuture) sizes.set(partitionKey(replica), replica.bytes);
+    for (const replica of replicas) if (!replica.isFuture) sizes.set(partitionKey(replica), sizeOf(replica));
   return sizes;
 }
 

@@ -5,7 +5,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
-import { partitionSizes } from "../../client/admin/log-dirs.js";
+import { partitionSizes, retainedBytes } from "../../client/admin/log-dirs.js";
 import { listOffsetsAtLeaders } from "../../client/admin/list-offsets.js";
 import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
 import { currentLeaders } from "../../client/cluster/stale-metadata-checks.js";
@@ -98,7 +98,7 @@ export async function schemaLossOf(
 async function sizesOf(cluster: ClusterClient, partitions: readonly LedPartition[]): Promise<Offsets> {
   const sizes = new Map<string, number>();
   for (const [id, led] of groupBy(partitions, ({ leader }) => leader)) {
-    const there = partitionSizes(await logDirectories(cluster, id));
+    const there = partitionSizes(await logDirectories(cluster, id), retainedBytes);
     for (const key of led.map(partitionKey)) sizes.set(key, there.get(key) ?? NaN);
   }
   return sizes;

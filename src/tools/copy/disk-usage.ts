@@ -14,7 +14,13 @@ import {
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
-import { describeLogDirs, isStray, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
+import {
+  describeLogDirs,
+  diskOnlyBytes,
+  isStray,
+  mayDescribeLogDirs,
+  uploadedBytesOf,
+} from "../../client/admin/log-dirs.js";
 import { configValues } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 
@@ -91,10 +97,11 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
     if (error !== "NONE") continue; // a failed disk receives no records
     if (freeBytes < 0 || reserveBytes < 0) return unreported;
     const own = logs.filter((log) => !isStray(log));
-    const replicas = own.map((log) => [partitionKey(log), { topic: log.topic, bytes: log.bytes }] as const);
+    const replicas = own.map((log) => [partitionKey(log), { topic: log.topic, bytes: diskOnlyBytes(log) }] as const);
     const names = [...new Set(own.map(({ topic }) => topic))].filter((name) => !isOfCoordinator(name));
     const atRisk = freeBytes - bytes >= nearBytesOf(reserveBytes) ? null : await atRiskOf(client, names);
-    disks.push({ broker, folder: logDir, freeBytes, reserveBytes, isCordoned, replicas: new Map(replicas), atRisk });
+    const space = { freeBytes, reserveBytes, uploadedBytes: uploadedBytesOf(own) };
+    disks.push({ broker, folder: logDir, ...space, isCordoned, replicas: new Map(replicas), atRisk });
   }
   return { disks };
 }

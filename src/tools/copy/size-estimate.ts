@@ -8,7 +8,7 @@ import { checkTargetDiskSpace } from "./disk-usage.js";
 import type { Extent } from "./fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
-import { describeLogDirs, mayDescribeLogDirs, partitionSizes } from "../../client/admin/log-dirs.js";
+import { describeLogDirs, mayDescribeLogDirs, partitionSizes, retainedBytes } from "../../client/admin/log-dirs.js";
 import type { TopicPlan } from "./prepare-target-topics.js";
 
 interface Both {
@@ -27,7 +27,7 @@ export interface Needs {
   readonly fault?: string;
 }
 
-/** Assumes that all offsets have the same size. Includes aborted records, but not data in tiered storage. */
+/** Assumes that all offsets have the same size. Includes aborted records, but no tiered storage except Kontiki's. */
 export function bytesLeft(source: Extent & { readonly bytes: number }, targetEnd: number): number {
   const left = source.end - Math.max(source.start, targetEnd);
   return left <= 0 ? 0 : Math.ceil((source.bytes * left) / (source.end - source.start));
@@ -94,5 +94,5 @@ export async function sizesAt(
 ): Promise<ReadonlyMap<string, number> | null> {
   if (!(await mayDescribeLogDirs(broker))) return null;
   const { dirs } = await describeLogDirs(broker, only && [only]);
-  return dirs.length > 0 ? partitionSizes(dirs) : null;
+  return dirs.length > 0 ? partitionSizes(dirs, retainedBytes) : null;
 }

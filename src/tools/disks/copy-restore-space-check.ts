@@ -29,6 +29,8 @@ export interface TargetDisk {
   readonly folder: string;
   readonly freeBytes: number;
   readonly reserveBytes: number;
+  /** Local copies of tiered segments. Near the reserve, the broker deletes them before any other records. */
+  readonly uploadedBytes?: number;
   /** A cordoned disk accepts no new partitions. */
   readonly isCordoned: boolean;
   /** Keyed by `partitionKey`. */
@@ -77,8 +79,11 @@ export const isUploaded = (settings: Settings): boolean =>
   settings.get("remote.storage.enable") === "true" && settings.get("remote.log.copy.disable") !== "true";
 
 /** Returns the bytes that may still be written to the disk. Negative if the disk is over its limit. */
-export function usableBytesOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
-  return freeBytes - (atRisk?.length === 0 ? Math.ceil(reserveBytes * (1 + MARGIN)) : nearBytesOf(reserveBytes));
+export function usableBytesOf({ freeBytes, reserveBytes, uploadedBytes = 0, atRisk }: TargetDisk): number {
+  const leastBytes = Math.ceil(reserveBytes * (1 + MARGIN));
+  return (
+    freeBytes - (atRisk?.length === 0 ? leastBytes : Math.max(leastBytes, nearBytesOf(reserveBytes) - uploadedBytes))
+  );
 }
 
 /**
@@ -96,7 +101,7 @@ export function checkDiskSpace(
   const wanted = incoming.filter((one) => one.bytes > 0 && one.isUploaded !== true);
   if (wanted.length === 0) return { is: "enough" };
   if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
-  const disks = survey.disks.map((disk) => without(disk, new Set(replaced)));
+  const disks = survey.disks.map((disk) => without(withoutUploaded(disk), new Set(replaced)));
   const placed = new Set(disks.flatMap(({ replicas }) => [...replicas.keys()]));
   const byKey = new Map(wanted.map((one) => [partitionKey(one), one]));
   const left: TargetDisk[] = [];
@@ -160,6 +165,11 @@ function remedy(disks: readonly TargetDisk[], aim: CommandFormatter): string {
     atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, because of ${UNDER_PRESSURE}=delete)`;
   return `${risk}; enlarge the disk, or free disk space: "${aim("kontiki topics list --size")}" shows the size of each topic`;
 }
+
+const withoutUploaded = ({ uploadedBytes = 0, ...disk }: TargetDisk): TargetDisk => ({
+  ...disk,
+  freeBytes: disk.freeBytes + uploadedBytes,
+});
 
 function without(disk: TargetDisk, topics: ReadonlySet<string>): TargetDisk {
   if (topics.size === 0) return disk;

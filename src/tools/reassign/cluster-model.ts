@@ -10,7 +10,10 @@ export interface PlacedPartition {
   readonly topicId?: string;
   readonly partition: number;
   readonly replicas: readonly number[];
+  /** Excludes uploaded segments, which a move does not copy. */
   readonly bytes: number;
+  /** The size in both tiers. Absent unless the topic is tiered. */
+  readonly tieredBytes?: number;
   /** Produced and consumed bytes per second. If null, it cannot be measured now, and leadership is not balanced. */
   readonly traffic?: number | null;
   /** -1 if there is none, in which case the partition cannot move. */
@@ -24,6 +27,8 @@ export interface Disk {
   readonly totalBytes: number;
   /** Includes the files of other programs. */
   readonly usedBytes: number;
+  /** The part of `usedBytes` that is also in the bucket, and that the broker frees when it needs the space. */
+  readonly uploadedBytes?: number;
   readonly reserveBytes?: number;
   /** Overrides `MAX_DISK_USAGE`. */
   readonly maxUsage?: number;
@@ -51,15 +56,18 @@ export const MAX_DISK_USAGE = 0.8;
 /** Partitions up to this size, and leaders up to this rate, have no weight and are balanced by count. */
 const SMALL_BYTES = 1024 ** 2;
 export const QUIET_BYTES_PER_SECOND = 10 * 1024;
+/** The same for a tiered partition, whose size drops with every upload. One that is not uploaded grows beyond this. */
+const SMALL_TIERED_BYTES = 2 * 1024 ** 3;
 
 /**
  * The bytes that a disk can take before it exceeds its usage limit by the fraction `extra`, or comes so close to its
  * reserve that records are deleted early. Negative if it is beyond either.
  */
 export const headroomOf = (
-  { totalBytes, usedBytes, reserveBytes = 0, maxUsage = MAX_DISK_USAGE }: Disk,
+  { totalBytes, usedBytes, uploadedBytes = 0, reserveBytes = 0, maxUsage = MAX_DISK_USAGE }: Disk,
   extra = 0,
-): number => Math.min(totalBytes * (maxUsage + extra), totalBytes - nearBytesOf(reserveBytes)) - usedBytes;
+): number =>
+  Math.min(totalBytes * (maxUsage + extra), totalBytes - nearBytesOf(reserveBytes)) - usedBytes + uploadedBytes;
 
 /** Whether two disks may be one file system, measured at slightly different times. */
 export const isAlike = (a: Disk, b: Disk): boolean =>
@@ -114,7 +122,8 @@ export class ClusterModel {
       });
       const { replicas } = given;
       const disks = new Map(replicas.map((id) => [id, this.#locate(given, id)]));
-      const [size, traffic] = [item(given.bytes, SMALL_BYTES), item(given.traffic ?? 0, QUIET_BYTES_PER_SECOND)];
+      const size = item(given.bytes, given.tieredBytes === undefined ? SMALL_BYTES : SMALL_TIERED_BYTES);
+      const traffic = item(given.traffic ?? 0, QUIET_BYTES_PER_SECOND);
       return { given, before: replicas, replicas, disks, size, traffic };
     });
     this.stored = new Load(

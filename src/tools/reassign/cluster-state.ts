@@ -1,5 +1,12 @@
 /** Reads the brokers and partitions with their sizes, as input for planning reassignments. */
-import { describeLogDirs, type LogDir, partitionSizes } from "../../client/admin/log-dirs.js";
+import {
+  describeLogDirs,
+  diskOnlyBytes,
+  type LogDir,
+  partitionSizes,
+  retainedBytes,
+  uploadedBytesOf,
+} from "../../client/admin/log-dirs.js";
 import { listPartitionReassignments, type Reassignment } from "../../client/admin/reassignments.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { describeTopics } from "../../client/admin/topics.js";
@@ -113,11 +120,15 @@ export async function clusterState(cluster: ClusterClient, maxUsage = MAX_DISK_U
   const topics = await cluster.anyBroker((client) => describeTopics(client, null));
   const reassignments = new Map((await movingPartitions(cluster)).map((move) => [partitionKey(move), move]));
   const bytes = new Map<string, number>();
+  const tiered = new Map<string, { readonly tieredBytes: number }>();
   const brokers = await Promise.all(
     listed.map(async ({ brokerId: id, host, rack, isFenced }): Promise<BrokerState> => {
       const described = isFenced ? null : await cluster.tryBroker(id, describeLogDirs);
       const directories = described?.dirs.filter(({ error }) => error === "NONE") ?? [];
-      for (const [key, size] of partitionSizes(directories)) bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
+      for (const [key, size] of partitionSizes(directories, diskOnlyBytes))
+        bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
+      for (const log of directories.flatMap(({ replicas }) => replicas))
+        if (log.remoteBytes !== undefined) tiered.set(partitionKey(log), { tieredBytes: retainedBytes(log) });
       const isKnown = directories.length > 0 && directories.every((dir) => dir.totalBytes > 0);
       const totalBytes = directories.reduce((sum, dir) => sum + dir.totalBytes, 0);
       const freeBytes = directories.reduce((sum, dir) => sum + dir.freeBytes, 0);
@@ -140,14 +151,16 @@ export async function clusterState(cluster: ClusterClient, maxUsage = MAX_DISK_U
       const { adding = [], removing = [] } = reassignments.get(key) ?? {};
       const staying = replicas.filter((id) => !removing.includes(id));
       const health = { leader, isUnderReplicated: isr.length < replicas.length };
-      return { topic, topicId, partition, ...health, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
+      const size = { bytes: bytes.get(key) ?? 0, ...tiered.get(key) };
+      return { topic, topicId, partition, ...health, adding, removing, replicas: staying, ...size };
     });
   return { brokers: brokers.sort((a, b) => a.id - b.id), partitions: partitions.sort(byPartition) };
 }
 
 function diskOf(dir: LogDir): Disk {
   const { path, totalBytes, freeBytes, reserveBytes } = dir;
-  return { path, totalBytes, usedBytes: totalBytes - freeBytes, reserveBytes, sizes: partitionSizes([dir]) };
+  const [sizes, uploadedBytes] = [partitionSizes([dir], diskOnlyBytes), uploadedBytesOf(dir.replicas)];
+  return { path, totalBytes, usedBytes: totalBytes - freeBytes, reserveBytes, sizes, uploadedBytes };
 }
 
 /** Reassignments that are under way. */

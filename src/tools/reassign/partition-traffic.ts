@@ -31,10 +31,12 @@ export async function withTraffic(cluster: ClusterClient, seen: ClusterState): P
     (await ask({ wantsLogs: true })).flatMap((one) => one.logs),
     ({ name }) => name,
   );
+  const byTopic = groupBy(seen.partitions, ({ topic }) => topic);
   const topics = Array.from(logs, ([name, led]) => ({
     name,
     rate: sumOf(led, (one) => one.bytesIn + one.bytesOut),
-    bytes: sumOf(led, (one) => sumOf(one.bytes, Number)),
+    bytes:
+      sumOf(byTopic.get(name) ?? [], (one) => one.tieredBytes ?? 0) || sumOf(led, (one) => sumOf(one.bytes, Number)),
   })).filter(({ bytes }) => bytes > 0);
   const perByte = new Map<string, number>();
   for (const { name, bytes } of topics.sort((a, b) => b.rate - a.rate || b.bytes - a.bytes).slice(0, TOPICS_MAX)) {
@@ -45,7 +47,7 @@ export async function withTraffic(cluster: ClusterClient, seen: ClusterState): P
   }
   const partitions = seen.partitions.map((one) => ({
     ...one,
-    traffic: isComplete ? Math.round(one.bytes * (perByte.get(one.topic) ?? 0)) : null,
+    traffic: isComplete ? Math.round((one.tieredBytes ?? one.bytes) * (perByte.get(one.topic) ?? 0)) : null,
   }));
   return { ...seen, partitions };
 }

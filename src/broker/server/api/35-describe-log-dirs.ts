@@ -13,6 +13,7 @@ import type { MetadataImage } from "../../../controller/metadata/image-interface
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
 import type { EarlyDeletion } from "../../replication/disks/disk-pressure-deletion-history.js";
+import type { Replica } from "../../replication/replica.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 
@@ -39,9 +40,12 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
   const compaction = new Map<string, ReturnType<typeof compactionFields>[]>();
   const moveFailures = new Map<string, string>();
   const remoteBytes = new Map<string, bigint>();
+  const uploadedBytes = new Map<string, bigint>();
   await world.slices.forEach("DescribeLogDirs", held(), (replica) => {
     for (const one of replicas.compaction.states([replica])) compaction.set(keyOf(one), [compactionFields(one)]);
     if (replica.tier !== null) remoteBytes.set(keyOf(replica), BigInt(replica.tier.row.bytes));
+    if (replica.tier !== null)
+      uploadedBytes.set(keyOf(replica), bytesBelow(replica, services.tier.deletableEnd(replica)));
     const failure = replicas.moves.failureOf(replica);
     if (failure !== null) moveFailures.set(keyOf(replica), failure);
   });
@@ -54,6 +58,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
           damagedFrom: BigInt(one.corruptFrom ?? -1),
           compaction: compaction.get(keyOf(one)) ?? [],
           remoteBytes: remoteBytes.get(keyOf(one)) ?? -1n,
+          uploadedBytes: uploadedBytes.get(keyOf(one)) ?? 0n,
           moveFailure: moveFailures.get(keyOf(one)) ?? null,
         }),
       ),
@@ -98,6 +103,9 @@ function namedReplicas(
     }),
   );
 }
+
+const bytesBelow = ({ log }: Replica, end: number) =>
+  BigInt(log.segments.reduce((sum, { next, bytes }) => sum + (next <= end ? bytes : 0), 0));
 
 function logFields({ topic, partition, bytes, lag }: Named & { readonly bytes: number; readonly lag: number }) {
   return { topic, partitionIndex: partition, partitionSize: BigInt(bytes), offsetLag: BigInt(lag) };

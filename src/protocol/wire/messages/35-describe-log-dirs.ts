@@ -44,6 +44,7 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
         // Why the replica's last move to another directory failed.
         moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))),
         remoteBytes: since(2, tagged(OWN_TAGS + 3, defaults(-1n, int64()))), // in the bucket; -1: not tiered
+        uploadedBytes: since(2, tagged(OWN_TAGS + 4, int64())), // the part of partitionSize that is also in the bucket
       })),
     })),
     totalBytes: ignorable(since(4, defaults(-1n, int64()))), // -1: unknown
