@@ -28,7 +28,9 @@ export const ackedDurable: Invariant = {
       // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted
       // the point where the logs diverge.
       const isKept = batch !== null && replica !== null && batch.base >= Math.max(facts.start, replica.start);
-      return isKept && !replica.holds(batch, view) ? `node ${id} has a different batch at ${batch.base}` : null;
+      return isKept && !replica.holds(batch, view) && !isOffloaded(run.cluster.node(id), replica, batch)
+        ? `node ${id} has a different batch at ${batch.base}`
+        : null;
     };
     const judge = (
       what: string,
@@ -192,6 +194,7 @@ export const committedKept: Invariant = {
       for (let i = first; i < facts.committed.length; i++) {
         const fact = facts.committed[i];
         if (fact === undefined || fact.base < replica.start || replica.holds(fact, view)) continue;
+        if (isOffloaded(run.cluster.node(replica.node), replica, fact)) continue;
         const has = replica.batchAt(fact.base, view);
         return violate(
           `${who} lacks committed offset ${fact.base} of epoch ${fact.epoch} of ${facts.name}: it has ${has === null ? `a log from ${replica.start} to ${replica.end}` : `a batch of epoch ${has.epoch} there`}`,
@@ -265,6 +268,14 @@ export const deletedStaysDeleted: Invariant = {
     });
   },
 };
+
+/**
+ * Whether the batch is in tiered storage and below the replica's durable start. A power loss may restore any subset of
+ * such deleted segments, which recovery removes again.
+ */
+function isOffloaded(node: SimNode, replica: LogReplica, { last }: BatchFact): boolean {
+  return last < replica.facts.tierEnd && last < checkpointedStart(node, replica);
+}
 
 /** The log start offset in the durable checkpoint file. */
 function checkpointedStart({ machine }: SimNode, { directory }: LogReplica): number {

@@ -58,7 +58,8 @@ export async function readDeadLetters(
   const letters: AddressedLetter[] = [];
   for (let at = 0; at < end;) {
     const wanted = { partition: partition.index, fetchOffset: BigInt(at), partitionMaxBytes: FETCH_MAX_BYTES };
-    const request = { maxWaitMs: 0, minBytes: 0, topics: byTopic([[partition, wanted]]) };
+    // Without a wait, the response is empty while records are downloaded from tiered storage.
+    const request = { maxWaitMs: ASK_MS / 2, minBytes: 1, topics: byTopic([[partition, wanted]]) };
     const response = await link.ask(FetchRequest, FetchResponse, body.versions.fetch, request, ASK_MS);
     const bytes = response.ok ? response.body.responses[0]?.partitions[0]?.records : null;
     if (bytes === null || bytes === undefined || bytes.length === 0) return null;
