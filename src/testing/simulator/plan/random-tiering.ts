@@ -22,9 +22,11 @@ export function withTiering(
   const faults = drawFaults(seeded.shuffled(BUCKET_KINDS).slice(seeded.below(BUCKET_KINDS.length + 1)));
   const { shares, sliceSteps } = plan.memory ?? { shares: {}, sliceSteps: 100 };
   const adminConfigs = { ...drawConfigs(seeded, plan), ...ENABLED, "remote.log.delete.on.disable": "true" };
+  // Without a cache or read-ahead, each of hundreds of segments costs the final read three round trips.
+  const hasTinyMemory = seeded.chance(0.3);
   return {
     ...plan,
-    bucket: { latencyMs: logUniform(seeded, 2, 40), pageSize: seeded.pick([3, 20, 1_000]) },
+    bucket: { latencyMs: logUniform(seeded, 2, hasTinyMemory ? 5 : 40), pageSize: seeded.pick([3, 20, 1_000]) },
     settings: {
       ...plan.settings,
       "remote.log.storage.url": "s3://simulated",
@@ -32,7 +34,7 @@ export function withTiering(
       "kontiki.remote.log.delete.delay.ms": pick(900, 1_500, 3_000),
       "log.retention.check.interval.ms": pick(500, 2_000),
     },
-    ...(seeded.chance(0.3) && {
+    ...(hasTinyMemory && {
       memory: { sliceSteps, shares: { ...shares, "tiered-storage": logUniform(seeded, 1, 262_144) } },
     }),
     topics: plan.topics.map((topic) => (tiered.includes(topic) ? tier(seeded.fork(topic.name), topic, plan) : topic)),
