@@ -21,7 +21,7 @@ const ROUNDS_PER_DELAY = 3;
 const FULL_SWEEP_ROUNDS = 96 * ROUNDS_PER_DELAY;
 /** A tombstone is kept until its prefix has been empty this often, for the same reason. */
 const TOMBSTONE_SWEEPS = 8 * ROUNDS_PER_DELAY;
-const CONCURRENT_REMOVALS = 16;
+const CONCURRENT_REMOVALS = 32;
 const COMMIT_MS = 5_000;
 
 type Parts = Pick<ReplicaManagerParts, "nodeId" | "coordination" | "settings">;
@@ -197,6 +197,8 @@ export class BucketCleaner {
     const batch: string[] = [];
     let count = 0;
     const flush = async () => {
+      // A restore may have begun since this round's claim.
+      if (batch.length > 0 && (await this.findForeignClaims()).length > 0) return false;
       if (!this.#mayDelete) return false;
       count += (await Promise.all(batch.splice(0).map((key) => this.bucket.remove(key)))).length;
       return true;

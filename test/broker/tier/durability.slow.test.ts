@@ -192,3 +192,16 @@ test("the leader epochs of deleted local segments survive a power loss", async (
   await stage.until("it is ready", () => node.isReady);
   expect(stage.replica(2).log.resumePoint(8).epochs).toEqual([{ epoch: 0, start: 0 }]);
 });
+
+test("a claim stops a sweep that is already running", async () => {
+  const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [1]);
+  await stage.write(100);
+  await stage.offloaded();
+  stage.bucket.onChange = ({ op, key }) => {
+    if (op === "remove" && key.endsWith(".log"))
+      stage.bucket.objects.set(key.replace(/\/.*/, `/claims/${"0".repeat(16)}`), new Uint8Array(1));
+  };
+  await stage.deleteRecords(99);
+  await stage.until("deletion is suspended", () => stage.services(1).tier.cleaner.foreignClaims.length > 0);
+  expect(stage.keys(".log").length).toBeGreaterThan(80);
+});
