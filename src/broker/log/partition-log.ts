@@ -173,6 +173,11 @@ export class PartitionLog implements CheckpointedLog {
     return { end: offset(end), lastEpoch: epochOf(lastEpoch) };
   }
 
+  /** Compaction may have left gaps below this offset. */
+  get compactedTo(): number {
+    return this.#state.compactedTo;
+  }
+
   get isCorrupt(): boolean {
     return this.#state.corruptRanges.length > 0;
   }

@@ -42,6 +42,8 @@ export class Bucket {
     list: new OperationCounts(),
     remove: new OperationCounts(),
   };
+  /** Idle buffers for data objects, at most as many as the memory for uploads allows concurrently. */
+  readonly spareBuffers: Buffer[] = [];
   /** Least recently used first. */
   readonly #documents = new Map<string, { readonly value: unknown; readonly bytes: number }>();
   readonly #loading = new Map<string, Promise<unknown>>();

@@ -54,9 +54,9 @@ export class GenerationWriter {
     const blocks: BlockEntry[] = [];
     let objects = 0;
     for (let from = base; from < next; objects++) {
-      const lease = await this.memory.take(Math.min(OBJECT_BYTES, local.bytes));
+      const { buffer, lease, release } = await this.#takeBuffer(local.bytes);
       try {
-        const object = new DataObject(objects, lease.bytes);
+        const object = new DataObject(objects, buffer);
         while (from < next && object.size + BLOCK_BYTES <= OBJECT_BYTES) {
           if (this.#failure !== null) throw this.#failure;
           const block = object.add(await read(from, next));
@@ -65,9 +65,9 @@ export class GenerationWriter {
         }
         lease.resize(object.bytes.length);
         const key = this.remote.key(id, `${objects}.log`);
-        this.#put(key, object.bytes.subarray(0, object.size), () => lease.release());
+        this.#put(key, object.bytes.subarray(0, object.size), release);
       } catch (error) {
-        lease.release();
+        release();
         throw error;
       }
     }
@@ -86,6 +86,21 @@ export class GenerationWriter {
     throw new ObjectStoreError("unavailable", `the bucket accepted ${key}, but does not list it with the right size`);
   }
 
+  /** New large buffers would cause a full garbage collection every 20 MB. Shared ones can be used again. */
+  async #takeBuffer(segmentBytes: number) {
+    const { spareBuffers } = this.remote.bucket;
+    const isLarge = segmentBytes > BLOCK_BYTES;
+    const lease = await this.memory.take(isLarge ? OBJECT_BYTES : segmentBytes);
+    const buffer = isLarge
+      ? (spareBuffers.pop() ?? Buffer.from(new SharedArrayBuffer(OBJECT_BYTES)))
+      : Buffer.allocUnsafeSlow(segmentBytes);
+    const release = () => {
+      if (isLarge) spareBuffers.push(buffer);
+      lease.release();
+    };
+    return { buffer, lease, release };
+  }
+
   #put(key: string, bytes: Uint8Array, onEnd?: () => void): void {
     const { bucket } = this.remote;
     this.#written.set(key, bytes.length);
@@ -99,15 +114,12 @@ export class GenerationWriter {
 }
 
 class DataObject {
-  bytes: Buffer;
   size = 0;
 
   constructor(
     readonly number: number,
-    expectedBytes: number,
-  ) {
-    this.bytes = Buffer.allocUnsafeSlow(expectedBytes);
-  }
+    public bytes: Buffer,
+  ) {}
 
   /** Copies and releases the records. @returns null if there are none, because compaction has left a gap */
   add(read: ReadRecords): BlockEntry | null {

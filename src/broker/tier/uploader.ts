@@ -183,7 +183,7 @@ export class Upload {
     const bytes = bytesTotal(read.parts);
     // A gap that compaction has not left is a lost segment file. After its upload, followers would delete their copies.
     const hasFollowers = replica.role.name !== "leader" || replica.role.view.followers.size > 0;
-    if (bytes === 0 && upTo > log.parts.state.compactedTo && hasFollowers) {
+    if (bytes === 0 && upTo > log.compactedTo && hasFollowers) {
       read.release();
       throw missingOffsets(`just below ${upTo}`, upTo);
     }

@@ -20,6 +20,7 @@ export class ThreadObjects implements ObjectStore {
   constructor(private readonly url: string) {}
 
   put(key: string, bytes: Uint8Array): Promise<void> {
+    if (bytes.buffer instanceof SharedArrayBuffer) return this.#ask("put", [key, bytes]);
     // Small buffers come from a pool, which must not be transferred.
     const own = bytes.buffer.byteLength > Buffer.poolSize ? bytes : new Uint8Array(bytes);
     return this.#ask("put", [key, own], [own.buffer as ArrayBuffer]);
