@@ -38,11 +38,14 @@ export function selectPrefixes(
     );
     throw new UserError(`the bucket has topics of several clusters: choose one with${choices.join("")}`);
   }
-  for (const [topic, same] of groupBy(chosen, (one) => one.topic))
+  const byName = groupBy(chosen, (one) => one.topic);
+  for (const [topic, same] of byName)
     if (same.length > 1) {
       const choices = same.map(
         ({ prefix, use }) => `\n  --from=${prefix}${use === "used" ? "  (the existing topic)" : ""}`,
       );
+      const others = [...byName.keys()].filter((name) => name !== topic);
+      if (others.length > 0) choices.push(`\nRestore the other topics separately, by name: ${others.join(" ")}`);
       throw new UserError(
         `the bucket has several topics named ${topic}: compare them with --dry-run, and choose one with${choices.join("")}`,
       );

@@ -21,6 +21,8 @@ const select = (names: string[], from?: string) => selectPrefixes(ALL, names, fr
 test("an ambiguous choice names the options that resolve it", () => {
   expect(() => select([])).toThrow(/several clusters[^]*--from=x[^]*--from=y/);
   expect(() => select([], "x")).toThrow(/several topics named a[^]*--from=x\/a-1[^]*--from=x\/a-2/);
+  expect(() => select([], "x")).toThrow(/other topics separately, by name: b$/);
+  expect(() => select(["a"])).toThrow(/--from=x\/a-2$/);
   expect([select([], "x/a-2"), select([], "y/"), select(["b"]), select(["c".repeat(249)])]).toEqual([
     [1],
     [4],
