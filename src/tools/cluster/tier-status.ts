@@ -88,7 +88,7 @@ function adviceFor(problem: TierProblem, { offer, lastResort }: Adviser): string
     case "foreign-claim":
       return `another cluster, such as a clone of this one, has claimed the same objects: stop it permanently, then run ${lastResort("kontiki tier claim")}`;
     case "object-lost": {
-      const restore = `if ${offer("kontiki check")} passes, restore the object from an earlier version or a copy, and make sure that no lifecycle rule expires objects`;
+      const restore = `if ${offer("kontiki check")} passes, restore the object from an earlier version or a copy, and make sure that no lifecycle rule expires objects. If a broker has ever used another remote.log.storage.url or endpoint, copy the objects from there`;
       if (topic === null) return restore;
       const empty = lastResort(commandOn("topics empty", topic, `--partition ${partition} --before ${lostEnd}`));
       return `${restore}. If it is permanently lost, ${empty} deletes its records and all earlier ones, so that consumers can continue`;

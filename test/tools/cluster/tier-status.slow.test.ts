@@ -139,6 +139,7 @@ test.each([
   expect((await run((client) => topicsView(client, new ViewCache(), { unhealthy: true }))).topics.rows).toMatchObject([
     { health: "impaired" },
   ]);
+  expect(text).toMatch(/another remote\.log\.storage\.url[^]*permanently lost/);
   const from = remedy === "restore" ? 0 : Number(/topics empty t --partition 0 --before (\d+)/.exec(text)?.[1]);
   if (remedy === "restore") stage.bucket.objects.set(key, saved);
   else await stage.deleteRecords(from);
