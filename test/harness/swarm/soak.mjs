@@ -20,7 +20,7 @@ export async function playSoak(players, report, { salt, minutes, seeds, mutants,
     const which = mutants === "all" ? ["--known", "--for", String(minutes * 60 * MUTANTS_SHARE)] : ["--draw", mutants];
     await playMutants(report, [...which, "--salt", `${salt}-`, "--jobs", String(players.count)]);
   }
-  const drawn = { narrow: 0, full: 0 };
+  const drawn = { narrow: 0, full: 0, tiered: 0 };
   const failed = [];
   const progress = setInterval(
     () => console.log(`  ${tally.seeds} plans, ${failed.length} violations`),
