@@ -48,6 +48,8 @@ export class BucketCleaner {
   readonly #emptySweeps = new Map<string, number>();
   readonly #task: DeferredTask;
   #rounds = 0;
+  /** The interval of the rounds in `#history`, or 0 while inactive. */
+  #scheduledMs = 0;
   #isActive = false;
   #isSweeping = false;
 
@@ -67,11 +69,12 @@ export class BucketCleaner {
   onImage(): void {
     const { coordination, nodeId } = this.parts;
     const { image } = coordination;
-    const wasActive = this.#isActive;
     this.#isActive =
       image.tiers.topics.size + image.tiers.tombstones.size > 0 &&
       image.brokers().find((broker) => !broker.fenced && hasBucket(broker))?.id === nodeId;
-    if (this.#isActive === wasActive) return;
+    const roundMs = this.#isActive ? this.roundMs : 0;
+    if (roundMs === this.#scheduledMs) return;
+    this.#scheduledMs = roundMs;
     this.#history = [];
     this.foreignClaims = [];
     this.#emptySweeps.clear();

@@ -20,6 +20,7 @@ import {
   type TopicDescription,
 } from "./object-formats.js";
 import type { LocalSegment } from "./segment-rules.js";
+import { verifyLocation } from "./verify-location.js";
 
 /** A manifest with this many segments moves them to a page. */
 const PAGE_SEGMENTS = 128;
@@ -85,6 +86,7 @@ export class Upload {
     const end = due.at(-1)?.next ?? this.#from;
     await replica.log.repairSnapshot(end);
     const previous = await remote.manifest(old);
+    if (previous === null && due.length > 0) await verifyLocation(remote.bucket, this.parts.coordination.image.tiers);
     const start = previous === null ? this.#from : old.start;
     const list = await this.#extend(previous, start, due);
     if (!this.isLeading()) throw new UploadStopped();

@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import type { Incarnation } from "../../../src/testing/simulator/cluster/node.js";
-import { DELAY_MS, range, TieredStage } from "./tiered-stage.js";
+import { DELAY_MS, range, TIERED, TieredStage } from "./tiered-stage.js";
 
 test.each([".log", ".index"])(
   "a corrupt %s object is not served, and deleting its records ends the error",
@@ -204,4 +204,31 @@ test("a claim stops a sweep that is already running", async () => {
   await stage.deleteRecords(99);
   await stage.until("deletion is suspended", () => stage.services(1).tier.cleaner.foreignClaims.length > 0);
   expect(stage.keys(".log").length).toBeGreaterThan(80);
+});
+
+test("a new partition is not uploaded to a bucket that lacks the cluster's records", async () => {
+  const stage = await TieredStage.make({}, [1]);
+  await stage.write(5);
+  await stage.offloaded();
+  const objects = new Map(stage.bucket.objects);
+  stage.bucket.objects.clear();
+  await stage.create("new", { ...TIERED, "internal.segment.bytes": "5000" }, [1]);
+  await stage.write(5, { topic: "new" });
+  const replica = stage.replica(1, "new");
+  await stage.until("it is reported", () => stage.services().tier.status(replica)?.problem?.includes("has none of"));
+  expect(stage.keys(".log")).toEqual([]);
+  for (const [key, bytes] of objects) stage.bucket.objects.set(key, bytes);
+  await stage.until("it is uploaded", () => replica.log.start === 4);
+});
+
+test("a shorter deletion delay applies without waiting for the longer one", async () => {
+  const name = "kontiki.remote.log.delete.delay.ms";
+  const stage = await TieredStage.make({}, [1], { [name]: "900000" });
+  await stage.write(5);
+  await stage.offloaded();
+  await stage.deleteRecords(4);
+  const resources = [{ type: "broker", name: "", operations: [{ name, op: "set", value: "3000" }] }] as const;
+  await stage.admin({ kind: "incremental-alter-configs", resources, validateOnly: false });
+  await stage.until("the objects are removed", () => stage.keys(".log").length === 0);
+  expect(await stage.read(4)).toEqual([4]);
 });
