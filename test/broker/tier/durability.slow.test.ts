@@ -232,3 +232,21 @@ test("a shorter deletion delay applies without waiting for the longer one", asyn
   await stage.until("the objects are removed", () => stage.keys(".log").length === 0);
   expect(await stage.read(4)).toEqual([4]);
 });
+
+test("a recreated topic starts at 0, even if a crash left the old log start offset in the checkpoint", async () => {
+  const stage = await TieredStage.make({}, [1]);
+  await stage.write(5);
+  await stage.offloaded();
+  const { disk } = stage.cluster.node(1).machine;
+  const path = "/data/log-start-offset-checkpoint";
+  const checkpoint = new Uint8Array(disk.durable(path) ?? []);
+  expect(Buffer.from(checkpoint).toString()).toContain("t 0 4");
+  await stage.admin({ kind: "delete-topics", topics: [{ name: "t", id: null }] });
+  await stage.stop();
+  disk.replaceFile(path, checkpoint);
+  await stage.start();
+  await stage.create("t", {}, [1]);
+  expect(await stage.write(1)).toBe(0);
+  await stage.restart();
+  expect(await stage.read()).toEqual([0]);
+});
