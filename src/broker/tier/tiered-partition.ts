@@ -4,9 +4,11 @@
  */
 import type { RowUpdate } from "../../controller/coordination/admin-command-types.js";
 import { replicationFactor } from "../../controller/metadata/image-interfaces.js";
+import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import { pendingFrom, type TierRow } from "../../controller/metadata/tier-table.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import { backoffMs } from "../../platform/base/backoff.js";
+import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { Semaphore } from "../../platform/base/semaphore.js";
 import { isCrowded } from "../../platform/world/disk.js";
 import { ObjectStoreError } from "../../platform/world/object-store.js";
@@ -254,9 +256,19 @@ export class TieredPartition implements BlockSource {
     this.#verifiedEnd = row.end;
   }
 
+  /** A slow follower would otherwise find its position deleted after each restart, and never reach the ISR. */
+  get #awaitsFollower(): boolean {
+    const { image } = this.parts.coordination;
+    const { role, topicId, partition } = this.replica;
+    const state = role.name === "leader" ? image.topicById(topicId)?.partition(partition) : null;
+    if (state == null) return false;
+    const isLive = (id: NodeId) => image.broker(id)?.fenced === false && conditionOf(state, id) !== "offline";
+    return state.replicas.some((id) => !state.isr.includes(id) && isLive(id));
+  }
+
   get #localStart(): number {
     const { log, role, highWatermark } = this.replica;
-    const upTo = Math.min(this.deletableEnd, this.#verifiedEnd);
+    const upTo = this.#awaitsFollower ? 0 : Math.min(this.deletableEnd, this.#verifiedEnd);
     const retained = localRetentionEnd(log.segments, this.#settings, upTo, this.world.clock.wallMs());
     return role.name === "leader" ? Math.max(retained, Math.min(this.row.start, highWatermark)) : retained;
   }
