@@ -1,4 +1,5 @@
 /** Runs an ObjectStore on a worker thread, so that hashing, TLS and HTTP do not delay the broker's requests. */
+import { types } from "node:util";
 import { errorCode, errorMessage } from "../../base/cross-realm-type-checks.js";
 import { type ObjectPage, type ObjectStore, ObjectStoreError } from "../../world/object-store.js";
 import { pathBeside } from "../process/args-env-stdio.js";
@@ -20,7 +21,7 @@ export class ThreadObjects implements ObjectStore {
   constructor(private readonly url: string) {}
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    if (bytes.buffer instanceof SharedArrayBuffer) return this.#ask("put", [key, bytes]);
+    if (types.isSharedArrayBuffer(bytes.buffer)) return this.#ask("put", [key, bytes]);
     // Small buffers come from a pool, which must not be transferred.
     const own = bytes.buffer.byteLength > Buffer.poolSize ? bytes : new Uint8Array(bytes);
     return this.#ask("put", [key, own], [own.buffer as ArrayBuffer]);

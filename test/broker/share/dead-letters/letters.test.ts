@@ -26,7 +26,7 @@ const batchOf = (maxBytes: number) =>
 
 /** Starts at 10. In each ten offsets: records at 0 to 8, without 4, which is compacted, and a marker at 9. One batch a fetch. */
 const SOURCE = {
-  replica: () => ({ log: { start: 10 } }),
+  replica: () => ({ log: { start: 10, visibleStart: 10 } }),
   fetch: ([item]: readonly { fetchOffset: bigint }[]) => {
     const at = Number(item?.fetchOffset);
     const base = at - (at % 10);
