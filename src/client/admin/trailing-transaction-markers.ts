@@ -13,7 +13,7 @@ const MARKER_MAX_BYTES = 128;
 /** Fetch limits per partition and per leader. A tail that exceeds them is assumed to contain consumable records. */
 const TAIL_MAX_BYTES = 64 << 10;
 const RESPONSE_MAX_BYTES = 4 << 20;
-/** The same is assumed of a tail that takes longer to arrive from tiered storage. */
+/** Timeout for a tail in tiered storage, after which it is assumed to contain consumable records. */
 const DOWNLOAD_MS = 250;
 
 /** The offsets of a partition from `from` up to its end. */

@@ -56,7 +56,7 @@ export const MAX_DISK_USAGE = 0.8;
 /** Partitions up to this size, and leaders up to this rate, have no weight and are balanced by count. */
 const SMALL_BYTES = 1024 ** 2;
 export const QUIET_BYTES_PER_SECOND = 10 * 1024;
-/** The same for a tiered partition, whose size drops with every upload. One that is not uploaded grows beyond this. */
+/** Tiered partitions with at most this much data awaiting upload are balanced by count: uploads keep shrinking them. */
 const SMALL_TIERED_BYTES = 2 * 1024 ** 3;
 
 /**
