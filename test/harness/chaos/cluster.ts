@@ -48,6 +48,8 @@ export interface ClusterOptions {
   readonly diskBytes?: number;
   /** By node: a command that executes the node's command. */
   readonly wrappers?: readonly (readonly string[])[];
+  /** By node: options for Node.js. */
+  readonly runtimeFlags?: readonly (readonly string[])[];
   readonly onFall: (node: ChaosNode, how: string) => void;
 }
 
@@ -79,6 +81,7 @@ export class Cluster {
         folder,
         disk,
         before: [...(options.wrappers?.[id - 1] ?? []), ...(this.inNamespaces ? nodeSpace(id) : [])],
+        runtimeFlags: options.runtimeFlags?.[id - 1] ?? [],
         environment: { ...environment, ...options.bucket?.environment },
         settings: { ...settings, ...options.bucket?.settings },
         onFall,

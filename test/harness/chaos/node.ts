@@ -25,6 +25,7 @@ export interface NodeOptions {
   readonly disk: Disk;
   /** Put before the command, so that it runs in its namespace. */
   readonly before: readonly string[];
+  readonly runtimeFlags: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   readonly settings: { readonly [name: string]: string };
   /** It ended though nobody had ended it. */
@@ -98,7 +99,16 @@ export class ChaosNode {
 
   launch(): void {
     if (this.#process !== null) throw new Error(`node ${this.id} runs already`);
-    const [first = "", ...more] = [...this.options.before, process.execPath, MAIN, "node", "--config", this.#config];
+    const { before, runtimeFlags } = this.options;
+    const [first = "", ...more] = [
+      ...before,
+      process.execPath,
+      ...runtimeFlags,
+      MAIN,
+      "node",
+      "--config",
+      this.#config,
+    ];
     const child = spawn(first, more, {
       env: { ...process.env, ...this.options.environment },
       stdio: ["ignore", "pipe", "pipe", "ipc"],

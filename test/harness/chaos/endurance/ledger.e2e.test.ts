@@ -27,6 +27,13 @@ test.each<[string, string | null, string[]]>([
   ["a record in another partition than acknowledged", "duplicate", ["acked orders 0 3 7 1", "read group orders 0 4 7"]],
   ["a consumer that rewinds", null, ["read group orders 0 0 0", "read group orders 1 0 1", "read group orders 0 0 0"]],
   ["records in the wrong order", "reordered", ["read group orders 1 0 0", "read group orders 0 0 1"]],
+  ["a tiered replay that skips a record", "lost", ["acked events 0 0 0 1", "replay-begin", "replay-end"]],
+  ["a tiered replay without a later record", null, ["replay-begin", "acked events 0 0 0 1", "replay-end"]],
+  [
+    "a tiered replay that skips a record which an earlier one read",
+    "lost",
+    ["acked events 0 0 0 1", "read replay events 0 0 0", "replay-begin", "replay-end"],
+  ],
   ["a send that failed", "send", ["failed orders 0 TimeoutException"]],
   ["an altered record", "altered", ["violation altered orders-0 at offset 3"]],
   ["a redelivery before the acceptance", null, ["delivered 0 1", "delivered 0 2", "accepted 0 2"]],

@@ -4,12 +4,15 @@
  * retention period.
  */
 import { Accounts } from "./accounts.js";
+import { RETENTION_MS } from "./settings.js";
 
 export type Violate = (rule: string, text: string) => void;
 
 /** Topics whose acknowledged records must each reach a group. An order must also become one invoice. */
 const CONSUMED = ["orders", "jobs"] as const;
 const MOST_PARTITIONS = 64;
+/** The ledger learns of a record slightly after the time in its timestamp. */
+const CLOCK_MARGIN_MS = 5_000;
 
 /** The arrays are indexed by record ID. */
 class Topic {
@@ -35,6 +38,8 @@ export class Ledger {
   /** By job ID: the delivery count with which its acceptance was confirmed. */
   readonly #acceptedAt: number[] = [];
   #latenciesMs: number[] = [];
+  /** `sentMs` of the tiered topic when its current replay began. */
+  #beforeReplay: readonly number[] = [];
 
   constructor(
     readonly violate: Violate,
@@ -70,6 +75,11 @@ export class Ledger {
         return this.#accounts.found(a, Number(b));
       case "scan-end":
         return this.#endScan();
+      case "replay-begin":
+        this.#beforeReplay = this.#topic("events").sentMs.slice();
+        return void this.#topic("events").readBy.delete("replay");
+      case "replay-end":
+        return this.#endReplay();
       case "outdated-end":
         if (this.mayHaveStaleLeader()) return this.count("outdated end offsets during a fault");
         return this.violate("end-offset", `${a} ends at ${b}, but records below ${c} were acknowledged`);
@@ -98,10 +108,10 @@ export class Ledger {
   /** Describes the acknowledged records that the groups have not received; null if there are none. */
   unconsumed(): string | null {
     for (const name of CONSUMED) {
-      const missing = this.#unread(name, "group", name, -Infinity);
+      const missing = this.#unread(name, "group", -Infinity);
       if (missing !== null) return missing;
     }
-    return this.#unread("invoices", "group", "orders", -Infinity);
+    return this.#unread("invoices", "group", -Infinity, this.#topic("orders").sentMs);
   }
 
   beginDump(): void {
@@ -112,17 +122,22 @@ export class Ledger {
   /** @param retainedSinceMs retention must not have deleted records that were sent after this time */
   checkDump(retainedSinceMs: number): void {
     const missing = [
-      ...CONSUMED.map((name) => this.#unread(name, "dump", name, retainedSinceMs)),
-      this.#unread("invoices", "dump", "orders", retainedSinceMs),
-      this.#unread("history", "dump", "history", -Infinity),
+      ...[...CONSUMED, "events", "uploads"].map((name) => this.#unread(name, "dump", retainedSinceMs)),
+      this.#unread("invoices", "dump", retainedSinceMs, this.#topic("orders").sentMs),
+      this.#unread("history", "dump", -Infinity),
     ];
     for (const text of missing) if (text !== null) this.violate("lost", text);
   }
 
-  #unread(name: string, reader: string, source: string, sinceMs: number): string | null {
+  #unread(
+    name: string,
+    reader: string,
+    sinceMs: number,
+    expected: readonly number[] = this.#topic(name).sentMs,
+  ): string | null {
     const isRead = this.#topic(name).readBy.get(reader) ?? [];
     const ids: number[] = [];
-    this.#topic(source).sentMs.forEach((sentMs, id) => {
+    expected.forEach((sentMs, id) => {
       if (sentMs > sinceMs && isRead[id] !== true) ids.push(id);
     });
     return ids.length === 0 ? null : `the ${reader} has not read ${ids.length} records of ${name}, from ID ${ids[0]}`;
@@ -158,6 +173,12 @@ export class Ledger {
     if (known === place) return;
     const text = (one: number) => `${name}-${one % MOST_PARTITIONS} offset ${Math.floor(one / MOST_PARTITIONS)}`;
     this.violate("duplicate", `record ${id} is at ${text(known)} and at ${text(place)}`);
+  }
+
+  #endReplay(): void {
+    const missing = this.#unread("events", "replay", this.nowMs() - RETENTION_MS + CLOCK_MARGIN_MS, this.#beforeReplay);
+    if (missing !== null) this.violate("lost", missing);
+    this.count("tiered replays");
   }
 
   #endScan(): void {

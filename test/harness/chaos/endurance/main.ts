@@ -5,6 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
+import { installServer } from "../bucket.js";
 import { lacks } from "../machine.js";
 import { LiveLine, verdict } from "../report.js";
 import { endWithParent, enter, folderInside } from "../sandbox.js";
@@ -17,7 +18,7 @@ import { drawFaults, ENDURANCE_KINDS, NODE_IDS } from "./schedule.js";
 const USAGE = `npm run chaos -- --endurance [OPTIONS]
 
 Runs three secured nodes under constant load, injects a fault every few minutes, and ends with a restore.
-Requires Linux, root, a JDK and Maven, and Debian's iproute2, nftables, xfsprogs, strace and openssl.
+Requires Linux, root, a JDK, Maven, micromamba, and Debian's iproute2, nftables, xfsprogs, strace and openssl.
 
   --minutes M     duration of the load (default 120); trends are checked from 40 minutes
   --seed N        determines the faults and the file system (default: a new seed)
@@ -36,7 +37,7 @@ const HISTORY_RECORD_BYTES = 4_096;
 const PREPARED = "KONTIKI_ENDURANCE_PREPARED";
 
 /** What the sandbox cannot provide, because it has no network and leaves nothing behind. */
-type Prepared = Pick<EnduranceOptions, "seed" | "jars" | "cgroups">;
+type Prepared = Pick<EnduranceOptions, "seed" | "jars" | "cgroups" | "s3Server">;
 
 interface Cgroup {
   wrap(command: readonly string[]): string[];
@@ -100,12 +101,13 @@ async function prepareAndEnter({ seed, data, memory, cgroup }: Options): Promise
     "aged/cgroups.mjs",
   );
   const jars = kafkaJars().classPath;
+  const s3Server = installServer("minio");
   mkdirSync(data, { recursive: true });
   const folder = mkdtempSync(resolve(data, "kontiki-endurance-"));
   const cgroups: Cgroup[] = [];
   try {
     for (const id of NODE_IDS) cgroups.push(new Cgroup(`${basename(folder)}-${id}`, memory * MIB, cgroup));
-    const prepared: Prepared = { seed, jars, cgroups: cgroups.map((one) => one.wrap([])) };
+    const prepared: Prepared = { seed, jars, s3Server, cgroups: cgroups.map((one) => one.wrap([])) };
     process.env[PREPARED] = JSON.stringify(prepared);
     const code = await enter(folder);
     if (code === null)
@@ -138,6 +140,7 @@ async function runInside(options: Options, folder: string): Promise<number> {
     ...{ ...prepared, description, folder, fileSystem, live, roundTripMs: rtt, forMs: minutes * 60_000 },
     faults: drawFaults(seed, minutes * 60_000),
     historyRecords: (history * MIB) / HISTORY_RECORD_BYTES,
+    memoryBytes: memory * MIB,
     diskBytes: (2_048 + 2 * history) * MIB,
   }).run();
 

@@ -13,7 +13,8 @@ const [WIDTH, LEFT, RIGHT, TOP, PANEL, PLOT] = [860, 60, 840, 34, 150, 100];
 const STYLE = `text { font: 12px sans-serif; fill: #1c1e21 } .title { font-weight: bold } .end { text-anchor: end }
 .middle { text-anchor: middle } .page { fill: #fff } .fault { fill: #eceef1 } .grid { stroke: #d5d8dc }
 polyline { fill: none; stroke-width: 1.2 } polyline.s0 { stroke: #d9480f } polyline.s1 { stroke: #2e86ab }
-polyline.s2 { stroke: #3fa34d } text.s0 { fill: #d9480f } text.s1 { fill: #2e86ab } text.s2 { fill: #3fa34d }`;
+polyline.s2 { stroke: #3fa34d } text.s0 { fill: #d9480f } text.s1 { fill: #2e86ab } text.s2 { fill: #3fa34d }
+polyline.s3 { stroke: #7048e8 } text.s3 { fill: #7048e8 }`;
 
 export function plot(title: string, samples: readonly Sample[], faults: readonly Period[]): string {
   const minutes = linear(Math.floor((samples.at(-1)?.atMs ?? 0) / 60_000), { from: LEFT, to: RIGHT });

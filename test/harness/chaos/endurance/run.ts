@@ -45,10 +45,13 @@ const MOST_VIOLATIONS = 20;
 /** Ledger counts that must increase after each fault. */
 const ACTIVITIES = [
   ...["acked orders", "acked accounts", "acked jobs", "acked history", "read group orders", "read group invoices"],
-  ...["transaction committed", "accepted jobs", "schemas", "cycled"],
+  ...["transaction committed", "accepted jobs", "schemas", "cycled", "acked events", "read slow history"],
 ];
 /** Ledger counts without which a run has not tested what it claims. */
-const REQUIRED = [...ACTIVITIES, "transaction aborted", "read replay history", "scans", "backups", "checked offsets"];
+const REQUIRED = [
+  ...[...ACTIVITIES, "transaction aborted", "read replay history", "scans", "backups", "checked offsets"],
+  ...["tiered replays", "acked uploads", "stalled history", "stalled events", "bucket reads"],
+];
 
 export class EnduranceRun {
   readonly #violations: EnduranceResult["violations"][number][] = [];
@@ -81,6 +84,8 @@ export class EnduranceRun {
     });
     await this.#guard("step", this.#phases(site));
     await site.cluster.close();
+    for (const [name, count] of Object.entries(site.bucket.counts))
+      if (count > 0) this.#ledger.counts.set(`bucket ${name}`, count);
     const trends = forMs >= LEAST_TREND_RUN_MS && this.#violations.length === 0 ? trendsOf(this.#samples) : null;
     for (const trend of trends?.filter(isRising) ?? [])
       this.#violate("trend", `${trend.name} grew by ${trend.growth.toFixed(1)}, more than ${trend.allowed.toFixed(1)}`);
@@ -159,9 +164,9 @@ export class EnduranceRun {
     for (const one of injected) this.options.live.say(injectedText(one) + healed);
   }
 
-  async #sample({ cluster }: Site): Promise<void> {
+  async #sample(site: Site): Promise<void> {
     const atMs = this.#nowMs();
-    const values = await measure(cluster.nodes, this.#ledger);
+    const values = await measure(site, this.#ledger);
     const sample = { atMs: Math.round(atMs), isDisturbed: this.#calmSinceMs > atMs - SAMPLE_EVERY_MS, values };
     this.#samples.push(sample);
     appendFileSync(join(this.options.folder, "samples.ndjson"), `${JSON.stringify(sample)}\n`);

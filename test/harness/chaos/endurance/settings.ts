@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { BUCKET } from "../../foreign/s3/server.js";
 import { command } from "../commands.js";
 import { PORT } from "../node.js";
 
@@ -17,6 +18,8 @@ export const RELAYED_PORTS = { REPLICATION: 9091, CONTROLLER: 9093 } as const;
 export const SHORT_PERIODS: Settings = {
   "log.retention.ms": String(RETENTION_MS),
   "log.retention.check.interval.ms": "15000",
+  "remote.log.manager.task.interval.ms": "5000",
+  "kontiki.remote.log.delete.delay.ms": "60000",
   "log.roll.ms": "60000",
   "log.cleaner.delete.retention.ms": String(TOMBSTONE_RETENTION_MS),
   "offsets.retention.minutes": "5",
@@ -78,6 +81,7 @@ export function nodeSettingsFor(host: string, { directory, passwords }: Secrets)
     "kontiki.admin.user": "admin",
     "kontiki.admin.password": passwords.admin,
     "kontiki.schemas.listener": `${host}:${REGISTRY_PORT}`,
+    "remote.log.storage.url": `s3://${BUCKET}/endurance`,
     "auto.create.topics.enable": "false",
     // Small files, so that there are as many segments and snapshots as in a much older cluster.
     "log.segment.bytes": String(1 << 20),

@@ -3,35 +3,47 @@ import { spawn } from "node:child_process";
 import { appendFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { readClientConfig } from "../../../../src/cli/connect/client-config.js";
+import { collectorFlags, heapFlags } from "../../../../src/platform/host/process/heap-size.js";
+import { Bucket } from "../bucket.js";
 import { clientWorld } from "../clients.js";
 import { Cluster, type ClusterOptions } from "../cluster.js";
 import { command } from "../commands.js";
 import { addressOf, nodeSpace } from "../network.js";
 import { MAIN, PORT } from "../node.js";
 import { compareReplicas } from "../replicas.js";
-import { NODE_IDS } from "./schedule.js";
+import { LONG_LIVED, NODE_IDS } from "./schedule.js";
 import { nodeSettingsFor, type Secrets, SHORT_PERIODS, writeSecrets } from "./settings.js";
 
 export interface SiteOptions extends Pick<ClusterOptions, "folder" | "fileSystem" | "onFall"> {
   readonly roundTripMs: number;
   readonly diskBytes: number;
+  readonly memoryBytes: number;
   /** By node: a command prefix that enters the node's memory cgroup. */
   readonly cgroups: readonly (readonly string[])[];
+  /** The path of MinIO's program. */
+  readonly s3Server: string;
   readonly onError: (text: string) => void;
 }
 
 export class Site {
   static readonly hosts = NODE_IDS.map((id) => addressOf(id, true));
   readonly cluster: Cluster;
+  readonly bucket: Bucket;
 
   private constructor(
     readonly options: SiteOptions,
     readonly secrets: Secrets,
   ) {
-    const { folder, fileSystem, onFall, diskBytes, cgroups, onError } = options;
+    const { folder, fileSystem, onFall, diskBytes, memoryBytes, cgroups, onError } = options;
+    // In production, a node restarts itself with these flags. An IPC channel prevents that.
+    const flags = [...heapFlags(memoryBytes, memoryBytes, ""), ...collectorFlags(memoryBytes, "")];
+    const probe = ["--require", join(__dirname, "memory-probe.js")];
+    this.bucket = new Bucket(options.s3Server, folder, true);
     this.cluster = new Cluster({
       ...{ count: NODE_IDS.length, folder, fileSystem, onFall, diskBytes, settings: {}, lacks: new Map(), jumping: [] },
+      bucket: this.bucket,
       wrappers: cgroups,
+      runtimeFlags: NODE_IDS.map((id) => (id === LONG_LIVED ? [...flags, ...probe] : flags)),
       world: clientWorld((cause) => onError(`the health check failed: ${String(cause)}`)),
       security: readClientConfig(join(folder, "admin.properties"), {}, []),
     });
@@ -69,7 +81,7 @@ export class Site {
     const { nodes } = this.cluster;
     await Promise.all(nodes.map((node) => node.kill()));
     const names = new Set(nodes.flatMap(({ dataDirectory }) => readdirSync(dataDirectory)));
-    const partitions = [...names].filter((name) => /^(history|orders|invoices|jobs)-\d+$/.test(name));
+    const partitions = [...names].filter((name) => /^(history|orders|invoices|jobs|events|uploads)-\d+$/.test(name));
     const disks = new Map(nodes.map(({ id, dataDirectory }) => [id, dataDirectory]));
     const { compared, differences } = compareReplicas(disks, partitions, (name) => !name.startsWith("history"));
     const isComplete = compared > 0 && compared === partitions.length * nodes.length;

@@ -16,20 +16,28 @@ function run(name: string, valueAt: (minute: number) => number, isDisturbed = (_
 const rising = (samples: Sample[]) => trendsOf(samples).flatMap((trend) => (isRising(trend) ? trend.name : []));
 const sawtooth = (minute: number) => 80 + (minute % 5) * 8;
 
-test.each(["memory node 1", "heap node 1", "descriptors node 1", "disk node 3", "latency p99", "count groups"])(
-  "%s is rising if it grows by 10 in an hour, even under a larger cycle",
-  (name) => {
-    expect(rising(run(name, sawtooth))).toEqual([]);
-    expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
-  },
-);
+test.each([
+  "retained malloc",
+  "disk bucket",
+  "retained resident",
+  "retained objects",
+  "descriptors node 1",
+  "disk node 3",
+  "latency p99",
+  "count groups",
+])("%s is rising if it grows by 10 in an hour, even under a larger cycle", (name) => {
+  expect(rising(run(name, sawtooth))).toEqual([]);
+  expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
+});
 
 test("growth that begins in the last twenty minutes is a trend", () => {
-  expect(rising(run("memory node 1", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual(["memory node 1"]);
+  expect(rising(run("retained resident", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual([
+    "retained resident",
+  ]);
 });
 
 test("growth during the warm-up is no trend", () => {
-  expect(rising(run("memory node 1", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
+  expect(rising(run("retained resident", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
 });
 
 test("samples during faults are no part of a trend", () => {
@@ -40,11 +48,14 @@ test("samples during faults are no part of a trend", () => {
 });
 
 test("a series that was not measured does not pass", () => {
-  const samples = run("", () => 0).map(({ values: { "heap node 1": _, ...values }, ...rest }) => ({ ...rest, values }));
-  expect(rising(samples)).toEqual(["heap node 1"]);
+  const samples = run("", () => 0).map(({ values: { "retained objects": _, ...values }, ...rest }) => ({
+    ...rest,
+    values,
+  }));
+  expect(rising(samples)).toEqual(["retained objects"]);
 });
 
 test("the plot has a line for each series, even if the run ended before its first sample", () => {
-  for (const samples of [run("heap node 1", sawtooth), []])
+  for (const samples of [run("retained objects", sawtooth), []])
     expect(plot("a run", samples, [{ beganMs: 0, endedMs: 1 }]).match(/<polyline/g)).toHaveLength(NAMES.length);
 });

@@ -39,13 +39,26 @@ const LAST_PERIOD_MS = 15 * 60_000;
 
 const nodes = NODE_IDS.map((id) => `node ${id}`);
 const ofProcess = { series: nodes, checked: [`node ${LONG_LIVED}`] };
+const withGarbage = { series: nodes, checked: [] };
 const allOf = (...series: string[]) => ({ series, checked: series });
 
 export const QUANTITIES: readonly Quantity[] = [
-  { name: "memory", title: "Resident memory without files, MiB", ...ofProcess, noise: 0 },
-  { name: "heap", title: "JavaScript heaps in use, MiB", ...ofProcess, noise: 0 },
+  { name: "memory", title: "Resident memory without files, MiB", ...withGarbage, noise: 0 },
+  { name: "heap", title: "JavaScript heaps in use, MiB", ...withGarbage, noise: 0 },
+  {
+    name: "retained",
+    title: `Memory of node ${LONG_LIVED} after a full collection, MiB`,
+    series: ["objects", "code", "malloc", "resident"],
+    checked: ["objects", "malloc", "resident"],
+    noise: 0,
+  },
   { name: "descriptors", title: "Open file descriptors, without cached old segments", ...ofProcess, noise: 0 },
-  { name: "disk", title: "Disk use without the topic that has no retention, MiB", ...allOf(...nodes), noise: 0 },
+  {
+    name: "disk",
+    title: "Disk use without the topic that has no retention, MiB",
+    ...allOf(...nodes, "bucket"),
+    noise: 0,
+  },
   { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
   { name: "count", title: "State that expires", ...allOf("groups", "transactions", "producers"), noise: 5 },
   { name: "compacted", title: "Keys and tombstones in the compacted topic", ...allOf("keys"), noise: 2_000 },

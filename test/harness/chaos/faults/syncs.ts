@@ -18,6 +18,26 @@ function stuckThreads(pid: number): number {
   }).length;
 }
 
+/** Delays reads and writes as well as syncs, like a cloud volume that has used up its burst credits. */
+export const SLOW_DISK: FaultInjector = {
+  name: "slow-disk",
+  lane: "links",
+  needs: ["strace"],
+  forMs: [2_000, 8_000],
+  afterMs: 500,
+  nodes: one,
+  with: (draws) => ({ byMs: 10 + draws.below(40) }),
+  async inject({ cluster }, { nodes: [id = 0], forMs, with: { byMs } }) {
+    const { pid } = cluster.node(id);
+    if (pid === null) throw new NoEffect("the node does not run");
+    const end = tamper(pid, `delay_enter=${Number(byMs) * 1_000}`, "fdatasync,fsync,pread64,preadv,pwrite64,pwritev");
+    await sleep(forMs);
+    const delayed = await end();
+    if (delayed === 0) throw new NoEffect("the disk was not used");
+    return `${delayed} disk operations ${byMs} ms late`;
+  },
+};
+
 export const SYNC_FAULTS: readonly FaultInjector[] = [
   {
     name: "failing-sync",

@@ -4,10 +4,10 @@ import { spawn } from "node:child_process";
 const SYNCS = "fdatasync,fsync";
 
 /** @returns how to end it, which tells how many calls it reached */
-export function tamper(pid: number, how: string): () => Promise<number> {
+export function tamper(pid: number, how: string, calls = SYNCS): () => Promise<number> {
   const tracer = spawn(
     "strace",
-    ["-f", "-q", "-p", String(pid), "-e", `trace=${SYNCS}`, "-e", `inject=${SYNCS}:${how}`],
+    ["-f", "-q", "-p", String(pid), "-e", `trace=${calls}`, "-e", `inject=${calls}:${how}`],
     { stdio: ["ignore", "ignore", "pipe"] },
   );
   let count = 0;

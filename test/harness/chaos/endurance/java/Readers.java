@@ -82,13 +82,17 @@ class Readers {
     }
   }
 
+  static List<TopicPartition> partitionsOf(String topic) {
+    return IntStream.range(0, Workload.PARTITIONS.get(topic)).mapToObj(i -> new TopicPartition(topic, i)).toList();
+  }
+
   interface Visitor {
     void visit(ConsumerRecord<String, byte[]> record) throws Exception;
   }
 
   /** Reads a topic from its start to its end. Returns false if the run ended first. */
   static boolean readAll(String topic, Visitor visitor) throws Exception {
-    var partitions = IntStream.range(0, Workload.PARTITIONS.get(topic)).mapToObj(i -> new TopicPartition(topic, i)).toList();
+    var partitions = partitionsOf(topic);
     try (var consumer = open("fetch.max.bytes", 4 << 20)) {
       consumer.assign(partitions);
       consumer.seekToBeginning(partitions);
@@ -131,6 +135,13 @@ class Readers {
     });
   }
 
+  /** Reads the tiered topic, most of which is only in the bucket. */
+  static void replayEvents() throws Exception {
+    Workload.say("replay-begin");
+    if (readAll("events", record -> report("replay", record))) Workload.say("replay-end");
+    Workload.Lifetime.seconds(40).await();
+  }
+
   static void scanAccounts() throws Exception {
     Workload.say("scan-begin");
     Map<String, Long> latest = new HashMap<>();
@@ -147,7 +158,7 @@ class Readers {
   /** Reads everything that a backup must preserve. Lines that start with "state" must be the same after a restore. */
   static void dump() throws Exception {
     scanAccounts();
-    for (String topic : List.of("orders", "invoices", "jobs", "history")) {
+    for (String topic : List.of("orders", "invoices", "jobs", "history", "events", "uploads")) {
       Map<Integer, MessageDigest> digests = new TreeMap<>();
       for (int i = 0; i < Workload.PARTITIONS.get(topic); i++) digests.put(i, MessageDigest.getInstance("SHA-256"));
       readAll(topic, record -> {

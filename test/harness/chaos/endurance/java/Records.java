@@ -33,7 +33,7 @@ class Records {
   static byte[] value(String topic, long id) {
     // The last version is a tombstone. A few keys remain, and must survive every later compaction.
     if (topic.equals("accounts") && id / LIVE_ACCOUNTS % VERSIONS == VERSIONS - 1 && id % 1_000 != 0) return null;
-    byte[] value = new byte[topic.equals("history") ? HISTORY_BYTES : 300];
+    byte[] value = new byte[topic.equals("history") || topic.equals("events") ? HISTORY_BYTES : 300];
     new SplittableRandom(id * 31 + topic.hashCode()).nextBytes(value);
     return value;
   }

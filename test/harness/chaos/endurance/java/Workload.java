@@ -17,7 +17,7 @@ import org.apache.kafka.common.resource.*;
  */
 public class Workload {
   static final Map<String, Integer> PARTITIONS =
-      new TreeMap<>(Map.of("orders", 12, "invoices", 12, "jobs", 3, "accounts", 4, "history", 50));
+      new TreeMap<>(Map.of("orders", 12, "invoices", 12, "jobs", 3, "accounts", 4, "history", 50, "events", 3, "uploads", 1));
   static final int IDLE_PARTITIONS = 200;
   static final PrintStream OUT = new PrintStream(new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)));
 
@@ -46,6 +46,7 @@ public class Workload {
   static void prepare(int historyRecords) throws Exception {
     Map<String, Map<String, String>> configs = Map.of(
         "accounts", Map.of("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.1"),
+        "events", Map.of("remote.storage.enable", "true", "local.retention.ms", "10000"),
         "history", Map.of("retention.ms", "-1", "segment.ms", Long.toString(Long.MAX_VALUE)));
     List<NewTopic> topics = new ArrayList<>(List.of(new NewTopic("idle", IDLE_PARTITIONS, (short) 3)));
     PARTITIONS.forEach((name, count) ->
@@ -78,10 +79,16 @@ public class Workload {
         start("orders", () -> Writers.produce("orders", 400, 0)),
         start("accounts", () -> Writers.produce("accounts", 200, 0)),
         start("jobs", () -> Writers.produce("jobs", 40, 0)),
+        start("events", () -> Writers.produce("events", 25, 0)),
         start("history", () -> Writers.produce("history", 1, historyRecords)));
     List<Thread> others = new ArrayList<>(List.of(
         repeat("invoices", () -> Readers.consume("invoices", "app-invoices", "classic")),
         repeat("replay", Readers::replayHistory),
+        repeat("replay-tiered", Readers::replayEvents),
+        repeat("slow-consumer", SlowClients::readSlowly),
+        repeat("slow-producer", SlowClients::upload),
+        repeat("stalled-local", () -> SlowClients.stall("history")),
+        repeat("stalled-tiered", () -> SlowClients.stall("events")),
         repeat("scan", Readers::scanAccountsAndWait),
         repeat("churn", Churn::cycle)));
     for (int i = 1; i <= 2; i++) {
