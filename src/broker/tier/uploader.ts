@@ -19,6 +19,7 @@ import {
   spanOf,
   type TopicDescription,
 } from "./object-formats.js";
+import { unlessLost } from "./restore/search-bucket.js";
 import type { LocalSegment } from "./segment-rules.js";
 import { verifyLocation } from "./verify-location.js";
 
@@ -144,7 +145,9 @@ export class Upload {
   async #referencesGarbage(later: Manifest): Promise<boolean> {
     const { remote } = this.source;
     const { start, generation } = this.#row;
-    const current = await remote.manifest(this.#row);
+    const current = await unlessLost(remote.manifest(this.#row));
+    // The row is so old that its manifest was deleted. The cleaner finds no garbage without it.
+    if (current === null && hasRecords(this.#row)) return false;
     for await (const { id } of remote.segments(later, ({ next }) => next > start))
       if (generationOf(id) <= generation && (current === null || !(await isReferenced(remote, current, id))))
         return true;

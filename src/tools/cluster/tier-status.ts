@@ -86,9 +86,9 @@ function adviceFor(problem: TierProblem, { offer, lastResort }: Adviser): string
     case "bucket-failing":
       return `${check}. Records on the brokers' disks are not affected`;
     case "foreign-claim":
-      return `another cluster, such as a clone of this one, has claimed the same objects: stop it permanently, then run ${lastResort("kontiki tier claim")}`;
+      return `another cluster, such as a clone of this one, has claimed the same objects: stop it permanently, then run ${lastResort("kontiki tier claim")}. A quorum recovery or a restore has the same effect: in that case, run ${offer("kontiki tier restore --dry-run")} first`;
     case "object-lost": {
-      const restore = `if ${offer("kontiki check")} passes, restore the object from an earlier version or a copy, and make sure that no lifecycle rule expires objects. If a broker has ever used another remote.log.storage.url or endpoint, copy the objects from there`;
+      const restore = `if ${offer("kontiki check")} passes, restore the object from an earlier version or a copy, and make sure that no lifecycle rule expires objects. If a broker has ever used another remote.log.storage.url or endpoint, copy the objects from there. After a quorum recovery or a restore of volume snapshots, run ${offer("kontiki tier restore --dry-run")}`;
       if (topic === null) return restore;
       const empty = lastResort(commandOn("topics empty", topic, `--partition ${partition} --before ${lostEnd}`));
       return `${restore}. If it is permanently lost, ${empty} deletes its records and all earlier ones, so that consumers can continue`;

@@ -1,5 +1,5 @@
 import { rmSync, truncateSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { eventually, names, send, Sites } from "./sites.js";
 
@@ -87,6 +87,41 @@ test("after quorum recover from a stale voter, no record is lost", async () => {
   await site.run("tier claim --yes");
   await eventually(() => sites.ends()).toEqual([6]);
   expect(await site.read()).toEqual([...names("a", 3), ...names("b", 3), "c"]);
+});
+
+test("after quorum recover, uploads that the survivor lacks stay in the bucket until they are restored", async () => {
+  const sites = await withHistory();
+  sites.copy("a", "survivor");
+  const claims = dirname(join("bucket", sites.keys(/claims\/\w{16}$/)[0] ?? ""));
+  sites.copy(claims, "claims");
+  const lost = await sites.start("a");
+  await lost.write(names("b", 4));
+  await eventually(() => sites.ends().at(-1)).toBe(8);
+  await lost.stop();
+  sites.copy("claims", claims); // the nodes were lost before their next claim
+  await lost.run(`quorum recover --data ${sites.root}/survivor/node-1 --yes`);
+
+  const site = await sites.start("survivor");
+  await sites.claimed(10);
+  expect(await site.run("status", 2)).toContain("deletion from the bucket is suspended");
+  expect(await site.run("tier restore orders")).toContain("orders: repaired");
+  expect(await site.read()).toEqual([...names("a", 5), ...names("b", 3)]);
+});
+
+test("a leader adopts later uploads even if the manifest in its recovered metadata was deleted", async () => {
+  const sites = await withHistory();
+  sites.copy("a/node-1/quorum", "stale");
+  const before = await sites.start("a");
+  await before.write(names("b", 4));
+  await eventually(() => sites.ends()).toEqual([8]);
+  await before.stop();
+  sites.copy("stale", "a/node-1/quorum");
+  await before.run(`quorum recover --data ${sites.root}/a/node-1 --yes`);
+
+  const site = await sites.start("a");
+  await site.write(["c"]);
+  await eventually(() => sites.ends().at(-1)).toBe(9);
+  expect(await site.read()).toEqual([...names("a", 5), ...names("b", 4), "c"]);
 });
 
 test("a cluster from volume snapshots adopts later uploads, unless it has acknowledged other records", async () => {

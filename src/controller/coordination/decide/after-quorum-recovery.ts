@@ -29,5 +29,7 @@ export function* batchesAfterRecovery(image: ClusterImage, recoveries: number): 
     count = 0;
     yield records.splice(0);
   }
+  // The bucket may have the only copy of later uploads. Unknown claims suspend deletion until `kontiki tier claim`.
+  if (image.tiers.claims.length > 0) records.push({ kind: "tier-changed", change: { op: "claims", claims: [] } });
   yield [...records, { kind: "producer-ids", next, broker: nodeId(0) }];
 }
