@@ -108,7 +108,7 @@ export class BlockCache {
     if (block.use === "unread" || block.use === "awaited")
       this.world.own(this.#readAhead(block).catch(storeError), "reading ahead in the bucket");
     block.use = read.next < block.end ? "begun" : "finished";
-    this.#admit();
+    this.#admit(Infinity);
     return read;
   }
 
@@ -143,14 +143,15 @@ export class BlockCache {
   #enqueue(block: Block): void {
     block.state = "queued";
     this.#queued.add(block);
-    this.#admit();
+    this.#admit(Infinity);
     if (this.#queued.has(block)) this.bucket.share.waits++;
   }
 
-  #admit(): void {
+  /** @param holdMs Infinity during a fetch, which would otherwise evict the blocks of its own later partitions */
+  #admit(holdMs = HOLD_MS): void {
     for (const block of this.#queued) {
       // A block above the limit is loaded alone. Use does not extend the hold, or slow readers would keep all memory.
-      if (!this.#makeSpace(block.bytes, ({ readyMs }) => readyMs + HOLD_MS) && this.#memory.bytes > 0) return;
+      if (!this.#makeSpace(block.bytes, ({ readyMs }) => readyMs + holdMs) && this.#memory.bytes > 0) return;
       this.#queued.delete(block);
       this.world.own(this.#load(block), "downloading a block");
     }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { MEMORY } from "../../../src/broker/tier/bucket.js";
 import { BLOCK_BYTES } from "../../../src/broker/tier/object-formats.js";
-import { range, TieredStage } from "./tiered-stage.js";
+import { range, TIERED, TieredStage } from "./tiered-stage.js";
 
 test("a slow consumer whose local partition always has records also receives those in the bucket", async () => {
   const stage = await TieredStage.make({}, [1]);
@@ -30,4 +30,23 @@ test("readers that stay within their blocks do not keep the memory from another 
       }),
     );
   expect([...waiting]).toEqual([]);
+});
+
+test("a slow consumer with more partitions than the cache has blocks receives each of them", async () => {
+  const stage = await TieredStage.make({}, [1]);
+  await stage.write(1);
+  const topics = ["a", "b", "c", "d"];
+  for (const topic of topics) {
+    await stage.create(topic, { ...TIERED, "internal.segment.bytes": String(BLOCK_BYTES) }, [1]);
+    await stage.write(2, { topic, bytes: 1_000_000 });
+    await stage.until("it has left the disk", () => stage.replica(1, topic).log.start === 1);
+  }
+  stage.services().tier.bucket.share.limitBytes = (2 * BLOCK_BYTES) / MEMORY.blocks;
+  const offsets = Object.fromEntries(topics.map((topic) => [topic, 0]));
+  for (let round = 0; round < 4; round++) {
+    const found = await stage.fetch({ ...offsets, t: 0 });
+    for (const [i, topic] of topics.entries()) if (found[i]?.bytes !== 0) offsets[topic] = 1;
+    await stage.sim.sleep(5_000);
+  }
+  expect(offsets).toEqual({ a: 1, b: 1, c: 1, d: 1 });
 });
