@@ -262,8 +262,9 @@ export class TieredPartition implements BlockSource {
     const { role, topicId, partition } = this.replica;
     const state = role.name === "leader" ? image.topicById(topicId)?.partition(partition) : null;
     if (state == null) return false;
-    const isLive = (id: NodeId) => image.broker(id)?.fenced === false && conditionOf(state, id) !== "offline";
-    return state.replicas.some((id) => !state.isr.includes(id) && isLive(id));
+    const canCatchUp = (id: NodeId) =>
+      image.broker(id)?.fenced === false && ["online", "slow"].includes(conditionOf(state, id));
+    return state.replicas.some((id) => !state.isr.includes(id) && canCatchUp(id));
   }
 
   get #localStart(): number {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { generationOf, type Manifest, newId } from "../../../src/broker/tier/object-formats.js";
 import { RemoteLog } from "../../../src/broker/tier/remote-log.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { DELAY_MS, range, T0, TieredStage } from "./tiered-stage.js";
 
 test.each(["list", "get"])("retries without the permission to %s do not accumulate records", async (denied) => {
@@ -81,4 +82,13 @@ test.each(["file", "offset"])("a leader's corrupt %s does not replace a follower
   await stage.moveTo(2);
   await stage.offloaded(2);
   expect(await stage.read()).toEqual(range(0, 13));
+});
+
+test("a follower with a full disk does not suspend the leader's local retention", async () => {
+  const stage = await TieredStage.make({}, [1, 2], { "log.dirs": "/a", "metadata.log.dir": "/data" });
+  stage.cluster.node(2).machine.disk.volume("/a").capacityBytes = 1;
+  await stage.inSync(1);
+  await stage.write(9);
+  await stage.offloaded(1);
+  expect(stage.image.broker(nodeId(2))?.fenced).toBe(false);
 });
