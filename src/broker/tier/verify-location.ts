@@ -11,7 +11,8 @@ export async function verifyLocation(bucket: Bucket, { topics }: TierTable): Pro
   for (const { prefix, rows } of topics.values()) {
     const [partition] = [...rows.entries()].find(([, row]) => hasRecords(row)) ?? [];
     if (partition === undefined) continue;
-    if ((await bucket.list(`${prefix}/${partition}/`).next()).done !== true) return;
+    // A manifest is no evidence: this broker may have written it here while the partition was empty.
+    for await (const { key } of bucket.list(`${prefix}/${partition}/`)) if (!key.endsWith(".manifest")) return;
     if (absent.push(prefix) === SAMPLED_TOPICS) break;
   }
   if (absent.length === 0) return;

@@ -211,7 +211,7 @@ test("a new partition is not uploaded to a bucket that lacks the cluster's recor
   await stage.write(5);
   await stage.offloaded();
   const objects = new Map(stage.bucket.objects);
-  stage.bucket.objects.clear();
+  for (const key of objects.keys()) if (!key.endsWith(".manifest")) stage.bucket.objects.delete(key);
   await stage.create("new", { ...TIERED, "internal.segment.bytes": "5000" }, [1]);
   await stage.write(5, { topic: "new" });
   const replica = stage.replica(1, "new");
