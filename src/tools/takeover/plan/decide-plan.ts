@@ -3,6 +3,7 @@
  *
  *   choose metadata copy ─▶ check nodes ─▶ settings ─▶ match logs to topics ─▶ initial ISRs ─▶ retention ─▶ losses
  */
+import { PRODUCER_ID_LEAP } from "../../../controller/coordination/decide/after-quorum-recovery.js";
 import { counted } from "../../../platform/base/plurals.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
@@ -36,8 +37,11 @@ export interface PlanDecision {
   readonly report: TakeoverReport;
 }
 
-/** Higher producer ids are ignored: no cluster allocates them, but a client could write one and exhaust the ids. */
-const PRODUCER_ID_MAX = 2n ** 62n;
+/**
+ * Higher producer ids are ignored. Kafka does not allocate them, but a client could write one, which would exhaust the
+ * ids or look like the skip after a quorum recovery.
+ */
+const PRODUCER_ID_MAX = PRODUCER_ID_LEAP / 2n;
 
 export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): PlanDecision {
   const { without, nowMs, isDryRun = false } = options;

@@ -176,6 +176,7 @@ describe("replicas that differ", () => {
     const logs = (more: Partial<LogSurvey>) => ({ logs: [log("orders", more)] });
     const plan = planOf(
       three(WIDE, {
+        1: logs({ highestProducerId: 2n ** 40n }),
         2: logs({ highestEpoch: 8, highestProducerId: 4000n }),
         3: logs({ highestProducerId: 2n ** 63n - 1n }),
       }),
