@@ -1,5 +1,4 @@
 // Uses the installed package as a developer on Windows would. run.sh copies this file into a new project.
-import "../../no-profile.mjs";
 import assert from "node:assert/strict";
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";

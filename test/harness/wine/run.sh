@@ -13,6 +13,7 @@ node=$(bash .ci/checks/conda-package win-64/nodejs-22.22.2-h80d1838_0 $sha256)/n
 npm run -s build
 
 work=$(mktemp -d)
+export KONTIKI_PROFILE=none
 export WINEPREFIX=$work/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml,winemenubuilder.exe=' DISPLAY=
 trap 'wineserver -k && wineserver -w; rm -rf "$work"' EXIT # stops only the processes of this prefix
 wine winecfg -v win10 >"$work/log" 2>&1 || { cat "$work/log"; exit 1; }
