@@ -73,7 +73,7 @@ export interface WorkerLimits {
 /** Runs the same jobs as `offload`, in order. `input` must not be modified until the promise settles. */
 export interface OwnWorker {
   run(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
-  /** Ends the thread and frees its memory. Pending jobs never settle. */
+  /** Frees the worker's memory, and ends its thread or leaves it to the next worker. Pending jobs never settle. */
   end(): void;
 }
 

@@ -7,6 +7,7 @@ import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
 import { poolThreads } from "../../../src/platform/host/threads/worker-job-pool.js";
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
+import type { OwnWorker } from "../../../src/platform/world/side-effects-interface.js";
 import { later } from "../conformance/making.js";
 import { type Built, buildHost } from "./built.js";
 import { hostMaking } from "./making.js";
@@ -241,6 +242,36 @@ for (const where of ["in threads", "in the caller's thread"] as const) {
     }
   });
 }
+
+test("consecutive workers share a thread but no memory, unless one ends during a job", async () => {
+  const script = `let previous;
+    exports.jobs = {
+      spin() { for (;;); },
+      state(input, parameters, memory) {
+        const state = [require("node:worker_threads").threadId, memory.size, previous?.deref() === undefined];
+        previous = new WeakRef(memory.set("keys", {}).get("keys"));
+        return Buffer.from(JSON.stringify(state));
+      },
+    };`;
+  const making = await hostMaking({ jobs: { module: built.script("reused.cjs", script) } });
+  const stateOf = async (worker: OwnWorker) =>
+    JSON.parse(Buffer.from(await worker.run("state", Uint8Array.of(), {})).toString()) as [number, number, boolean];
+  try {
+    const world = await making.world();
+    const first = world.worker();
+    const [thread] = await stateOf(first);
+    first.end();
+    const second = world.worker();
+    void first.run("spin", Uint8Array.of(), {});
+    first.end();
+    expect(await stateOf(second)).toEqual([thread, 0, true]);
+    void second.run("spin", Uint8Array.of(), {});
+    second.end();
+    expect(await stateOf(world.worker())).toEqual([thread + 1, 0, true]);
+  } finally {
+    await making.end();
+  }
+});
 
 test("a job that needs more than its worker's heap is rejected, and the next one runs", async () => {
   const script = `${COUNTING} exports.jobs.hoard = () => { for (const all = []; ; ) all.push({ at: all.length }); };`;

@@ -58,12 +58,26 @@ export function makeOffload(
       const pool = new JobThreads(jobs.module, threads, keepsMemory, limits);
       const forget = life.keep(() => pool.end());
       const run: RunJob = (job, input, parameters) => life.living(() => pool.run(job, input, parameters));
-      return { run, end: () => (forget(), pool.end()) };
+      return { run, end: () => (forget(), pool.end()), tryReset: () => pool.tryReset() };
+    };
+    // Native packages leak up to 3 kB in each thread that loads them, and every compaction pass takes a worker.
+    let spare: ReturnType<typeof begin> | null = null;
+    const borrow = (): OwnWorker => {
+      let held: typeof spare = spare ?? begin(1, true);
+      spare = null;
+      return {
+        run: (...given) => held?.run(...given) ?? new Promise(() => undefined),
+        end() {
+          if (spare === null && held?.tryReset() === true) spare = held;
+          else held?.end();
+          held = null;
+        },
+      };
     };
     const { processBytes } = memoryLimits();
     return {
       offload: begin(poolThreads(processBytes), false).run,
-      worker: (limits) => begin(1, true, limits),
+      worker: (limits) => (limits === undefined ? borrow() : begin(1, true, limits)),
       spareThreads: spareThreads(usableCores(), processBytes),
       zstdDecoder,
     };
@@ -98,13 +112,25 @@ type Outcome =
 
 /**
  * The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or
- * a new one, and returns errors as plain data.
+ * a new one, and returns errors as plain data. A message without a job frees the thread's memory, which takes a
+ * forced collection because an idle thread runs none.
  */
 const WORKER = `
 const { parentPort, workerData } = require("node:worker_threads");
 const { jobs } = require(workerData.module);
 const kept = workerData.keepsMemory ? new Map() : null;
+let collect;
+function reset() {
+  kept.clear();
+  if (collect === undefined) {
+    require("node:v8").setFlagsFromString("--expose-gc");
+    collect = require("node:vm").runInNewContext("globalThis.gc");
+    require("node:v8").setFlagsFromString("--no-expose-gc");
+  }
+  collect?.();
+}
 parentPort.on("message", async ({ job, input, parameters }) => {
+  if (job === undefined) return reset();
   try {
     if (!Object.hasOwn(jobs, job)) throw new Error("unknown job " + job);
     const output = new Uint8Array(await jobs[job](input, parameters, kept ?? new Map()));
@@ -143,6 +169,13 @@ class JobThreads {
     const workers = [...this.#idle, ...this.#busy.keys()];
     this.#busy.clear(); // pending jobs never settle
     for (const worker of workers) void worker.terminate();
+  }
+
+  /** Prepares the thread for another user. @returns false if there is none, or if it still has a job */
+  tryReset(): boolean {
+    const [worker] = this.#idle;
+    worker?.postMessage({});
+    return worker !== undefined;
   }
 
   #next(): void {
