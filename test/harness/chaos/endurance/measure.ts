@@ -1,26 +1,33 @@
 /** Takes one sample of every quantity in trends.ts. */
 import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { deflateSync } from "node:zlib";
 import { command } from "../commands.js";
 import type { ChaosNode } from "../node.js";
 import type { Ledger } from "./ledger.js";
 import type { MemoryReading } from "./memory-probe.js";
+import { LONG_LIVED } from "./schedule.js";
 import type { Site } from "./site.js";
 import type { Sample } from "./trends.js";
 
 const MIB = 2 ** 20;
 const READINGS = 5;
 const READING_EXPIRES_MS = 120_000;
+/** The broker, the controller and the largest worker. Further workers come and go. */
+const LASTING_THREADS = 3;
+const FIXED_WORK = Array.from({ length: 20_000 }, (_, i) => i ** 2).join();
 const OLD_SEGMENT = /\/history-\d+\/\d+\.log$/;
 
 type Probe = (node: ChaosNode) => Promise<number>;
+
+const metricsOf = async (node: ChaosNode) => (await (await node.http("/metrics", 5_000))?.text()) ?? "";
 
 const PROBES: { readonly [quantity: string]: Probe } = {
   async memory({ pid }) {
     return Number(/^RssAnon:\s*(\d+)/m.exec(await readFile(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
   },
   async heap(node) {
-    const metrics = (await (await node.http("/metrics", 5_000))?.text()) ?? "";
+    const metrics = await metricsOf(node);
     const heaps = [...metrics.matchAll(/^nodejs_heap_size_used_bytes\S* (\S+)$/gm)];
     return heaps.length === 0 ? NaN : heaps.reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
   },
@@ -35,25 +42,41 @@ const PROBES: { readonly [quantity: string]: Probe } = {
 };
 
 /** The minimum of the latest readings of memory-probe.ts. Requests in flight vary, but a leak raises the minimum. */
-async function retainedMemory(folder: string): Promise<[string, number][]> {
-  const file = join(folder, "memory.ndjson");
+async function retainedMemory({ cluster, options }: Site): Promise<[string, number][]> {
+  const file = join(options.folder, "memory.ndjson");
   if ((await stat(file)).mtimeMs < Date.now() - READING_EXPIRES_MS) return [];
   const lines = (await readFile(file, "utf8")).split("\n").slice(-1 - READINGS, -1);
-  const readings = lines.map((line) => {
-    const { threads, mallocUsed, resident } = JSON.parse(line) as MemoryReading;
-    const sum = (name: "objects" | "code") => threads.reduce((total, thread) => total + thread[name], 0);
-    return { objects: sum("objects"), code: sum("code"), malloc: mallocUsed, resident };
+  const readings = lines.map((line) => JSON.parse(line) as MemoryReading);
+  const least = (read: (reading: MemoryReading) => number) => Math.min(...readings.map(read)) / MIB;
+  const heaps = (name: "objects" | "code") =>
+    least(({ threads }) => {
+      const sizes = threads.map((thread) => thread[name]).sort((a, b) => b - a);
+      return sizes.slice(0, LASTING_THREADS).reduce((sum, size) => sum + size, 0);
+    });
+  const metrics = await metricsOf(cluster.node(LONG_LIVED));
+  const cache = Number(/^kontiki_memory_used_bytes\{share="record-cache"\} (\S+)$/m.exec(metrics)?.[1]) / MIB;
+  return Object.entries({
+    "retained objects": heaps("objects"),
+    "retained code": heaps("code"),
+    "malloc cache": cache,
+    "malloc other": least(({ mallocUsed }) => mallocUsed) - cache,
+    "malloc free": least(({ mallocFree }) => mallocFree),
+    "resident trimmed": least(({ resident }) => resident),
   });
-  return (["objects", "code", "malloc", "resident"] as const).map((name) => [
-    `retained ${name}`,
-    Math.min(...readings.map((reading) => reading[name])) / MIB,
-  ]);
+}
+
+/** A virtual machine's speed drifts. This shows whether that explains a change in latency. */
+function fixedWorkCpuMs(): number {
+  const before = process.cpuUsage();
+  deflateSync(FIXED_WORK);
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1_000;
 }
 
 export async function measure(site: Site, ledger: Ledger): Promise<Sample["values"]> {
-  const values = await retainedMemory(site.options.folder).catch((): [string, number][] => []);
+  const values = await retainedMemory(site).catch((): [string, number][] => []);
   const bucketKib = await command("du", ["-sk", "--exclude=.minio.sys", site.bucket.server.folder]).catch(() => "");
-  values.push(["disk bucket", parseInt(bucketKib) / 1_024]);
+  values.push(["disk bucket", parseInt(bucketKib) / 1_024], ["machine cpu", fixedWorkCpuMs()]);
   const latencies = ledger.takeLatenciesMs().sort((a, b) => a - b);
   for (const percent of [50, 99])
     values.push([`latency p${percent}`, latencies[Math.floor((latencies.length * percent) / 100)] ?? NaN]);

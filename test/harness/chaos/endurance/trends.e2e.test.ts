@@ -17,9 +17,8 @@ const rising = (samples: Sample[]) => trendsOf(samples).flatMap((trend) => (isRi
 const sawtooth = (minute: number) => 80 + (minute % 5) * 8;
 
 test.each([
-  "retained malloc",
+  "malloc other",
   "disk bucket",
-  "retained resident",
   "retained objects",
   "descriptors node 1",
   "disk node 3",
@@ -30,14 +29,19 @@ test.each([
   expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
 });
 
+test("resident memory may grow by 64 MiB", () => {
+  expect(rising(run("resident trimmed", (minute) => 200 + minute * 0.6))).toEqual([]);
+  expect(rising(run("resident trimmed", (minute) => 200 + minute * 0.7))).toEqual(["resident trimmed"]);
+});
+
 test("growth that begins in the last twenty minutes is a trend", () => {
-  expect(rising(run("retained resident", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual([
-    "retained resident",
+  expect(rising(run("retained objects", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual([
+    "retained objects",
   ]);
 });
 
 test("growth during the warm-up is no trend", () => {
-  expect(rising(run("retained resident", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
+  expect(rising(run("retained objects", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
 });
 
 test("samples during faults are no part of a trend", () => {

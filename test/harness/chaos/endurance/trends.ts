@@ -47,10 +47,23 @@ export const QUANTITIES: readonly Quantity[] = [
   { name: "heap", title: "JavaScript heaps in use, MiB", ...withGarbage, noise: 0 },
   {
     name: "retained",
-    title: `Memory of node ${LONG_LIVED} after a full collection, MiB`,
-    series: ["objects", "code", "malloc", "resident"],
-    checked: ["objects", "malloc", "resident"],
+    title: `Heaps of node ${LONG_LIVED} after a full collection, MiB`,
+    series: ["objects", "code"],
+    checked: ["objects"],
     noise: 0,
+  },
+  {
+    name: "malloc",
+    title: `Memory of node ${LONG_LIVED} from malloc after a full collection, MiB`,
+    series: ["other", "cache", "free"],
+    checked: ["other"],
+    noise: 12, // the broker keeps up to three upload buffers of 4 MiB
+  },
+  {
+    name: "resident",
+    title: `Resident memory of node ${LONG_LIVED} after a full collection, MiB`,
+    ...allOf("trimmed"),
+    noise: 64, // includes compiled code, the record cache, and the free parts of malloc's pages
   },
   { name: "descriptors", title: "Open file descriptors, without cached old segments", ...ofProcess, noise: 0 },
   {
@@ -60,6 +73,7 @@ export const QUANTITIES: readonly Quantity[] = [
     noise: 0,
   },
   { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
+  { name: "machine", title: "Speed of the machine: a fixed computation, ms", series: ["cpu"], checked: [], noise: 0 },
   { name: "count", title: "State that expires", ...allOf("groups", "transactions", "producers"), noise: 5 },
   { name: "compacted", title: "Keys and tombstones in the compacted topic", ...allOf("keys"), noise: 2_000 },
 ];

@@ -19,6 +19,7 @@ public class Workload {
   static final Map<String, Integer> PARTITIONS =
       new TreeMap<>(Map.of("orders", 12, "invoices", 12, "jobs", 3, "accounts", 4, "history", 50, "events", 3, "uploads", 1));
   static final int IDLE_PARTITIONS = 200;
+  static final Lifetime SMALL_SEGMENTS = Lifetime.seconds(480);
   static final PrintStream OUT = new PrintStream(new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)));
 
   static String directory;
@@ -46,7 +47,7 @@ public class Workload {
   static void prepare(int historyRecords) throws Exception {
     Map<String, Map<String, String>> configs = Map.of(
         "accounts", Map.of("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.1"),
-        "events", Map.of("remote.storage.enable", "true", "local.retention.ms", "10000"),
+        "events", Map.of("remote.storage.enable", "true", "local.retention.ms", "10000", "segment.ms", "1000"),
         "history", Map.of("retention.ms", "-1", "segment.ms", Long.toString(Long.MAX_VALUE)));
     List<NewTopic> topics = new ArrayList<>(List.of(new NewTopic("idle", IDLE_PARTITIONS, (short) 3)));
     PARTITIONS.forEach((name, count) ->
@@ -90,6 +91,7 @@ public class Workload {
         repeat("stalled-local", () -> SlowClients.stall("history")),
         repeat("stalled-tiered", () -> SlowClients.stall("events")),
         repeat("scan", Readers::scanAccountsAndWait),
+        repeat("warm-up", Workload::endSmallSegments),
         repeat("churn", Churn::cycle)));
     for (int i = 1; i <= 2; i++) {
       others.add(repeat("audit-" + i, () -> Readers.consume("orders", "app-audit", "consumer")));
@@ -104,6 +106,17 @@ public class Workload {
     input.readLine();
     running = false;
     for (Thread thread : others) thread.join();
+  }
+
+  /** The tiered topic first rolls every second, so that the brokers' manifest caches fill during the warm-up. */
+  static void endSmallSegments() throws Exception {
+    SMALL_SEGMENTS.await();
+    try (Admin admin = Admin.create(settings("admin"))) {
+      var reset = new AlterConfigOp(new ConfigEntry("segment.ms", null), AlterConfigOp.OpType.DELETE);
+      var topic = new ConfigResource(ConfigResource.Type.TOPIC, "events");
+      admin.incrementalAlterConfigs(Map.of(topic, List.of(reset))).all().get();
+    }
+    Lifetime.seconds(Integer.MAX_VALUE).await();
   }
 
   interface Task {
