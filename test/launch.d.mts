@@ -17,3 +17,5 @@ export function launch(program: string, args: readonly string[], options?: Launc
 export function launchKontiki(args: readonly string[], options?: LaunchOptions): Launched;
 export function hasExited(child: ChildProcess): boolean;
 export function settingsEnvironment(settings: Iterable<readonly [string, string]>): Record<string, string>;
+
+export const WITHOUT_EXTRA_CA_CERTS: Readonly<Record<string, string>>;

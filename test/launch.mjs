@@ -7,6 +7,9 @@ import { openLogFile } from "./node-logs.mjs";
 
 export const MAIN = join(import.meta.dirname, "../dist/main.js");
 
+/** Node 20 parses these certificates at every start, which takes 0.1 s. Only downloads need them. */
+export const WITHOUT_EXTRA_CA_CERTS = { NODE_EXTRA_CA_CERTS: "" };
+
 export function launch(program, args, { env, logFile, ...options } = {}) {
   const sink = logFile === undefined ? "pipe" : openLogFile(logFile);
   const child = spawn(program, args, { ...options, env: { ...process.env, ...env }, stdio: ["ignore", sink, sink] });
@@ -21,7 +24,8 @@ export function launch(program, args, { env, logFile, ...options } = {}) {
   return { child, printed, ended, stop: (signal) => (child.kill(signal), ended) };
 }
 
-export const launchKontiki = (args, options) => launch(process.execPath, [MAIN, ...args], options);
+export const launchKontiki = (args, options) =>
+  launch(process.execPath, [MAIN, ...args], { ...options, env: { ...WITHOUT_EXTRA_CA_CERTS, ...options?.env } });
 
 export const hasExited = (child) => child.exitCode !== null || child.signalCode !== null;
 

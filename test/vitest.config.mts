@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { WITHOUT_EXTRA_CA_CERTS } from "./launch.mjs";
 
 const files = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".test.ts") && !name.includes("node_modules"))
@@ -23,15 +24,16 @@ const needsOwnProcess = (file: string) =>
 
 function project(name: string, include: string[], testTimeout: number, isolate = true): TestProjectInlineConfiguration {
   const hookTimeout = Math.min(testTimeout, 120_000);
+  const env = name === "e2e" ? {} : WITHOUT_EXTRA_CA_CERTS;
   // 0 defers to the root. An inherited number would override --maxWorkers.
-  return { extends: true, test: { name, include, isolate, testTimeout, hookTimeout, maxWorkers: 0 } };
+  return { extends: true, test: { name, include, isolate, env, testTimeout, hookTimeout, maxWorkers: 0 } };
 }
 
 /** These files share a process, so that modules are loaded and optimised once. Only the host has module state. */
 function sharing(kind: string, testTimeout: number): TestProjectInlineConfiguration[] {
   const shared = ofKind(kind).filter((file) => !needsOwnProcess(file));
   return [
-    project(kind, shared, testTimeout, false),
+    project(`${kind}-shared`, shared, testTimeout, false),
     project(`${kind}-isolated`, ofKind(kind).filter(needsOwnProcess), testTimeout),
   ];
 }
@@ -55,7 +57,8 @@ export default defineConfig({
     },
     projects: [
       ...sharing("quick", 60_000),
-      withRealNodes(project("quick-smoke", ofKind("smoke"), 180_000)),
+      // Projects run in alphabetical order. If these long files ran last, one worker would be idle.
+      withRealNodes(project("quick-e2e", ofKind("smoke"), 180_000)),
       ...sharing("slow", 300_000),
       ...sharing("cluster", 60_000).map(withRealNodes),
       withRealNodes(project("e2e", ofKind("e2e"), 180_000)),

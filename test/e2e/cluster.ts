@@ -7,7 +7,7 @@ import type { Coordinator } from "../../src/node/coordination-mode-setting-check
 import { nodeSettings, OWN_TICK_MS } from "../../src/node/dev-settings.js";
 import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
 import { until } from "../wait.mjs";
-import { hasExited, launchKontiki, MAIN, settingsEnvironment } from "../launch.mjs";
+import { hasExited, launchKontiki, MAIN, settingsEnvironment, WITHOUT_EXTRA_CA_CERTS } from "../launch.mjs";
 
 export { until };
 
@@ -185,7 +185,7 @@ export class ProcessCluster {
   }
 
   get #environment(): NodeJS.ProcessEnv {
-    return { ...process.env, KONTIKI_BOOTSTRAP: this.brokers.join(",") };
+    return { ...process.env, ...WITHOUT_EXTRA_CA_CERTS, KONTIKI_BOOTSTRAP: this.brokers.join(",") };
   }
 
   /** The last lines of every node, for a failure's message. */

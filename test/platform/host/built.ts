@@ -1,7 +1,6 @@
-/** Compiles src/platform without type checks into a temporary folder, for what runs in other threads and processes. */
+/** Copies dist/platform into a temporary directory, for what runs in other threads and processes. */
 import * as fs from "node:fs";
 import * as path from "node:path";
-import ts from "typescript";
 
 export interface Built {
   readonly folder: string;
@@ -17,16 +16,7 @@ export function buildHost(): Built {
   fs.mkdirSync(cache, { recursive: true });
   const folder = fs.mkdtempSync(path.join(cache, "host-test-"));
   fs.writeFileSync(path.join(folder, "package.json"), '{"type":"commonjs"}');
-  const sources = path.join(root, "src/platform");
-  for (const file of fs.readdirSync(sources, { recursive: true, encoding: "utf8" })) {
-    if (!file.endsWith(".ts")) continue;
-    const { outputText } = ts.transpileModule(fs.readFileSync(path.join(sources, file), "utf8"), {
-      compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-    });
-    const compiled = path.join(folder, file.replace(/\.ts$/, ".js"));
-    fs.mkdirSync(path.dirname(compiled), { recursive: true });
-    fs.writeFileSync(compiled, outputText);
-  }
+  fs.cpSync(path.join(root, "dist/platform"), folder, { recursive: true });
   return {
     folder,
     script(name, text) {

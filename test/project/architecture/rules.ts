@@ -1,5 +1,5 @@
 /** The rules of the source tree (docs/internals/architecture.md), each a function from sources to complaints; none is a complaint. */
-import ts from "typescript";
+import typescript from "typescript";
 import {
   classifyLines,
   globalsUsed,
@@ -10,6 +10,9 @@ import {
   type Source,
   walk,
 } from "./source.js";
+
+// Vitest resolves each use of an import through a proxy, which is too slow for every node of every file.
+import ts = typescript;
 
 /** The ten folders of src/. Each imports only those before it. */
 export const FOLDERS: readonly string[] = [

@@ -1,5 +1,8 @@
 /** What the architecture rules look at: each file's imports, uses of globals and module-level state, from its syntax tree. */
-import ts from "typescript";
+import typescript from "typescript";
+
+// Vitest resolves each use of an import through a proxy, which is too slow for every node of every file.
+import ts = typescript;
 
 export interface Source {
   /** From the repository's root, with `/`. */
