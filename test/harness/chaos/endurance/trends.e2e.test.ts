@@ -18,6 +18,7 @@ const sawtooth = (minute: number) => 80 + (minute % 5) * 8;
 
 test.each([
   "malloc other",
+  "resident trimmed",
   "disk bucket",
   "retained objects",
   "descriptors node 1",
@@ -27,11 +28,6 @@ test.each([
 ])("%s is rising if it grows by 10 in an hour, even under a larger cycle", (name) => {
   expect(rising(run(name, sawtooth))).toEqual([]);
   expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
-});
-
-test("resident memory may grow by 64 MiB", () => {
-  expect(rising(run("resident trimmed", (minute) => 200 + minute * 0.6))).toEqual([]);
-  expect(rising(run("resident trimmed", (minute) => 200 + minute * 0.7))).toEqual(["resident trimmed"]);
 });
 
 test("growth that begins in the last twenty minutes is a trend", () => {

@@ -57,13 +57,13 @@ export const QUANTITIES: readonly Quantity[] = [
     title: `Memory of node ${LONG_LIVED} from malloc after a full collection, MiB`,
     series: ["other", "cache", "free"],
     checked: ["other"],
-    noise: 12, // the broker keeps up to three upload buffers of 4 MiB
+    noise: 0,
   },
   {
     name: "resident",
     title: `Resident memory of node ${LONG_LIVED} after a full collection, MiB`,
     ...allOf("trimmed"),
-    noise: 64, // includes compiled code, the record cache, and the free parts of malloc's pages
+    noise: 0,
   },
   { name: "descriptors", title: "Open file descriptors, without cached old segments", ...ofProcess, noise: 0 },
   {
