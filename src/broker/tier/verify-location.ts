@@ -5,7 +5,7 @@ import type { Bucket } from "./bucket.js";
 
 const SAMPLED_TOPICS = 16;
 
-/** Passes if any sampled partition with uploaded records has an object here. @throws ObjectStoreError */
+/** Passes if any sampled partition with uploaded records has more than manifests here. @throws ObjectStoreError */
 export async function verifyLocation(bucket: Bucket, { topics }: TierTable): Promise<void> {
   const absent: string[] = [];
   for (const { prefix, rows } of topics.values()) {

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 
 const SYNCS = "fdatasync,fsync";
 
-/** @returns how to end it, which tells how many calls it reached */
+/** @param calls the system calls to affect. @returns how to end it, which tells how many calls it reached */
 export function tamper(pid: number, how: string, calls = SYNCS): () => Promise<number> {
   const tracer = spawn(
     "strace",
