@@ -32,7 +32,7 @@ const KNOWN_MAX = 10_000;
  * to a third of a core.
  */
 const REST = 2;
-/** After this idle time the thread ends, to free its memory. */
+/** After this idle time, the thread ends or is left to other work. */
 const IDLE_MS = 60_000;
 
 export class PasswordChecks {
