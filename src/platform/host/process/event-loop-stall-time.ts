@@ -7,8 +7,8 @@ export const STALL_MS = 250;
 export class LoopTime {
   /** Time in synchronous file system calls since the last tick. */
   diskMs = 0;
-  /** Null on a thread whose stalls are not watched. */
-  #tickedMs: number | null = null;
+  /** When the next tick is due. Never, on a thread whose stalls are not watched. */
+  #dueMs = Infinity;
   #stalledMs = 0;
 
   constructor(private readonly nowMs: () => number) {}
@@ -22,10 +22,10 @@ export class LoopTime {
     }
   }
 
-  tick(): void {
+  tick(nextInMs = TICK_MS): void {
     const nowMs = this.nowMs();
     this.#stalledMs += this.#overdueMs(nowMs);
-    this.#tickedMs = nowMs;
+    this.#dueMs = nowMs + nextInMs;
     this.diskMs = 0;
   }
 
@@ -36,7 +36,7 @@ export class LoopTime {
   }
 
   #overdueMs(nowMs: number): number {
-    return Math.max(0, nowMs - (this.#tickedMs ?? nowMs) - TICK_MS - STALL_MS - this.diskMs);
+    return Math.max(0, nowMs - this.#dueMs - STALL_MS - this.diskMs);
   }
 }
 
