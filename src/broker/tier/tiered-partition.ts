@@ -2,7 +2,7 @@
  * Drives one replica of a tiered topic. Its jobs run independently, so that a failing upload delays neither retention
  * nor the deletion of local segments.
  */
-import type { RowUpdate } from "../../controller/coordination/admin-command-types.js";
+import type { AdminReply, RowUpdate } from "../../controller/coordination/admin-command-types.js";
 import { replicationFactor } from "../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import { pendingFrom, type TierRow } from "../../controller/metadata/tier-table.js";
@@ -20,6 +20,7 @@ import type { BlockSource } from "./block-cache.js";
 import { storeError } from "./bucket.js";
 import type { TopicDescription } from "./object-formats.js";
 import type { RemoteLog } from "./remote-log.js";
+import { findUnknownUpload } from "./restore/compare-histories.js";
 import {
   dueSegments,
   localRetentionEnd,
@@ -39,6 +40,7 @@ const RETRY = { firstMs: 250, maxMs: 15_000 };
 export interface PartitionParts extends UploadParts, Pick<ReplicaManagerParts, "nodeId" | "defaults"> {
   /** Limits how many partitions run each job concurrently. */
   readonly slots: Readonly<Record<JobName, Semaphore>>;
+  readonly suspendDeletion: (prefix: string) => Promise<void>;
   /** Schedules a call of `check`. */
   readonly recheck: (partition: TieredPartition) => void;
 }
@@ -68,6 +70,8 @@ export class TieredPartition implements BlockSource {
   #verifiedEnd = 0;
   /** The bucket has responded, but without an intact manifest. */
   #isManifestLost = false;
+  /** The last leader epoch in which this replica searched for unknown uploads, and the generation that it found. */
+  #searched: { readonly epoch: number; readonly unknown: number | null } | null = null;
   #closed = false;
 
   constructor(
@@ -196,7 +200,11 @@ export class TieredPartition implements BlockSource {
     if (!isLeading()) return;
     const replaces = this.row.generation;
     this.#described = null;
-    const [upload, due] = [new Upload(this.parts, this, isLeading), nextUpload(this.#due())];
+    if (this.#searched?.epoch !== this.replica.epoch) await this.#protectUnknownUpload(isLeading);
+    if (!isLeading()) return;
+    // Skipping the unknown generations keeps the next leader from suspending deletion again after `tier claim`.
+    const generation = Math.max(replaces, this.#searched?.unknown ?? 0) + 1;
+    const [upload, due] = [new Upload(this.parts, this, isLeading, generation), nextUpload(this.#due())];
     if (this.#failures.has("upload")) await upload.checkBeforeRetry(due);
     const { row, topic } = await upload.run(due, this.#topic);
     if (isLeading())
@@ -204,22 +212,43 @@ export class TieredPartition implements BlockSource {
     if (this.row.manifest === row.manifest) this.#described = JSON.stringify([row.start, topic]);
   }
 
+  /** The next commit turns later uploads into garbage, so deletion is suspended if they are the only copy. */
+  async #protectUnknownUpload(isLeading: () => boolean): Promise<void> {
+    const { row, remote, replica, parts } = this;
+    // Nothing is committed over later uploads if the log has a gap, or if the current manifest is lost.
+    if (replica.log.start > pendingFrom(row)) return;
+    await remote.manifest(row);
+    const unknown = await findUnknownUpload(parts, remote, replica, row);
+    if (unknown !== null && isLeading()) await this.#suspendDeletion();
+    if (isLeading()) this.#searched = { epoch: replica.epoch, unknown };
+  }
+
+  async #suspendDeletion(): Promise<void> {
+    const { row, remote, replica, parts } = this;
+    // A deposed leader would mistake its successor's uploads for unknown ones. This update changes nothing.
+    const { results } = await this.#send({ op: "start", start: row.start });
+    if (results[0]?.error !== "NONE") throw new UploadStopped();
+    await parts.suspendDeletion(remote.prefix);
+    this.world.logger.error(
+      { topic: replica.topic, partition: replica.partition },
+      'the bucket has records that this cluster lacks, so no object is deleted: run "kontiki tier restore --dry-run"',
+    );
+  }
+
+  #send(change: RowUpdate): Promise<AdminReply> {
+    const { topicId, partition, epoch: leaderEpoch } = this.replica;
+    const { coordination, nodeId: leader } = this.parts;
+    const update = { ...change, topicId, partition, leaderEpoch, leader, prefix: this.remote.prefix };
+    return coordination.admin({ kind: "update-tier", update }, COMMIT_ATTEMPT_MS);
+  }
+
   /** Updates are idempotent, so they are resent until the local metadata shows the outcome. */
   async #commit(change: RowUpdate, isDecided: () => boolean, timeoutMs: number): Promise<boolean> {
     const { clock } = this.world;
-    const { topicId, partition, epoch: leaderEpoch } = this.replica;
-    const update = {
-      ...change,
-      topicId,
-      partition,
-      leaderEpoch,
-      leader: this.parts.nodeId,
-      prefix: this.remote.prefix,
-    };
     const isLeading = this.#leadership();
     const deadline = clock.nowMs() + timeoutMs;
     while (!isDecided() && isLeading()) {
-      await this.parts.coordination.admin({ kind: "update-tier", update }, COMMIT_ATTEMPT_MS);
+      await this.#send(change);
       if (isDecided() || clock.nowMs() >= deadline) break;
       await clock.sleep(RETRY.firstMs);
     }

@@ -55,12 +55,13 @@ export class Upload {
     readonly parts: UploadParts,
     readonly source: BlockSource,
     readonly isLeading: () => boolean,
+    generation: number,
   ) {
     const { row, replica, remote } = source;
     this.#row = row;
     this.#leaderEpoch = replica.epoch;
     this.#from = Math.max(pendingFrom(row), replica.log.start);
-    this.#writer = new GenerationWriter(remote, row.generation + 1, parts.uploadMemory);
+    this.#writer = new GenerationWriter(remote, generation, parts.uploadMemory);
   }
 
   /**

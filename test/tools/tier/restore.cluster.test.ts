@@ -108,6 +108,47 @@ test("after quorum recover, uploads that the survivor lacks stay in the bucket u
   expect(await site.read()).toEqual([...names("a", 5), ...names("b", 3)]);
 });
 
+/** The lost cluster "a" uploaded up to b2 after the "snapshot" of its volume, without claiming or deleting since. */
+async function withRecentSnapshot() {
+  const sites = await withHistory();
+  sites.copy("a", "snapshot");
+  const claims = dirname(join("bucket", sites.keys(/claims\/\w{16}$/)[0] ?? ""));
+  sites.copy(claims, "claims");
+  const lost = await sites.start("a", 1, { "kontiki.remote.log.delete.delay.ms": 900_000 });
+  for (const [i, value] of names("b", 4).entries()) {
+    await lost.write([value]);
+    await eventually(() => sites.ends().at(-1)).toBe(5 + i);
+  }
+  await lost.stop();
+  sites.copy("claims", claims);
+  return sites;
+}
+
+test("a cluster from volume snapshots keeps later uploads, even if it knows the last claim", async () => {
+  const sites = await withRecentSnapshot();
+  const site = await sites.start("snapshot");
+  await sites.claimed(8);
+  expect(await site.run("status", 2)).toContain("deletion from the bucket is suspended");
+  expect(await site.run("tier restore orders")).toContain("orders: repaired");
+  expect(await site.read()).toEqual([...names("a", 5), ...names("b", 3)]);
+});
+
+test("later uploads are kept until they are discarded, even if other records have reached their offsets", async () => {
+  const sites = await withRecentSnapshot();
+  const offline = await sites.start("snapshot", 1, { "remote.log.storage.url": "" });
+  await offline.write(names("c", 3)); // in the same leader epoch as b0
+  await offline.stop();
+  const site = await sites.start("snapshot");
+  await sites.claimed(8);
+  expect(await site.run("tier claim --yes", 1)).toMatch(/orders-0.*--discard/);
+  await site.run("tier claim --yes --discard");
+  await site.stop();
+
+  const restarted = await sites.start("snapshot");
+  await eventually(() => sites.ends()).toEqual([7]);
+  expect(await restarted.read()).toEqual([...names("a", 5), ...names("c", 3)]);
+});
+
 test("a leader adopts later uploads even if the manifest in its recovered metadata was deleted", async () => {
   const sites = await withHistory();
   sites.copy("a/node-1/quorum", "stale");

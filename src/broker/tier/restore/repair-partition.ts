@@ -1,16 +1,13 @@
 /** Compares a partition with the bucket, and lets its leader adopt a manifest that the metadata has lost. */
-import { EMPTY_ROW, hasRecords, pendingFrom, type TierRow } from "../../../controller/metadata/tier-table.js";
-import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
-import { concatBytes } from "../../../platform/base/bytes.js";
+import { EMPTY_ROW, hasRecords, pendingFrom } from "../../../controller/metadata/tier-table.js";
+import type { Epoch } from "../../../platform/base/branded-id-types.js";
 import { within } from "../../../platform/world/promise-timeout.js";
 import type { StoredPartition } from "../../../protocol/wire/internal/restore-tier-reports.js";
-import { divergesFrom } from "../../replication/leader/align-with-tier.js";
-import { isCorruption, readIntact } from "../../replication/leader/corrupt-batch-read-handling.js";
 import type { Replica } from "../../replication/replica.js";
 import { decodeDocument, type Manifest } from "../object-formats.js";
 import type { RemoteLog } from "../remote-log.js";
-import { headersOf } from "../select-batches.js";
 import type { TieredStorage } from "../tiered-storage.js";
+import { sharesHistory } from "./compare-histories.js";
 import { restoredState, writeRestored } from "./restored-manifest.js";
 import { bestManifest, unlessLost } from "./search-bucket.js";
 
@@ -55,57 +52,9 @@ async function compare(tier: TieredStorage, remote: RemoteLog, leader: Replica, 
   const isLost =
     hasRecords(row) && (await unlessLost(remote.bucket.get(key, (bytes) => decodeDocument(key, bytes)))) === null;
   if (!isLost && end <= pendingFrom(row)) return "current";
-  if (!(await sharesHistory(tier, remote, leader, stored))) return "diverged";
+  if (!(await sharesHistory(tier.parts, remote, leader, stored))) return "diverged";
   // The leader uploads local records by itself. The manifest may even be its own, and about to be committed.
   return !isLost && log.start <= pendingFrom(currentRow(leader)) && end <= log.end ? "current" : "behind";
-}
-
-/**
- * Whether the partition has the manifest's records, as far as both reach. Epochs cannot prove that, because a cluster
- * that was rolled back repeats them. Histories never rejoin, so it suffices to compare the last common batch.
- */
-async function sharesHistory(tier: TieredStorage, remote: RemoteLog, leader: Replica, stored: Manifest) {
-  const { log } = leader;
-  const row = currentRow(leader);
-  const at = Math.min(log.end, stored.row.end) - 1;
-  if (divergesFrom(log, stored.row)) return false;
-  if (at < stored.row.start) {
-    // The manifest's history has deleted these offsets. Records that are newer than the manifest are not among them.
-    const uploadedMs = (await unlessLost(remote.manifest(row)))?.segments.at(-1)?.appendedMs ?? 0;
-    return (log.segments.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? uploadedMs) <= stored.writtenMs;
-  }
-  const isLocal = at >= log.start;
-  const own = isLocal ? await localBatch(tier, leader, at) : await unlessLost(uploadedBatch(remote, row, at));
-  return own === null ? !isLocal : own === (await uploadedBatch(remote, stored.row, at));
-}
-
-function fingerprint(batches: Uint8Array, at: number): string | null {
-  for (const [{ baseOffset, lastOffset, crc }] of headersOf(batches))
-    if (lastOffset >= at) return `${baseOffset} ${crc}`;
-  return null;
-}
-
-async function uploadedBatch(remote: RemoteLog, row: TierRow, at: number): Promise<string | null> {
-  const { value: block } = await remote.blocks(row, ({ next }) => next > at).next();
-  return block === undefined ? null : fingerprint((await remote.download(block)).batches, at);
-}
-
-async function localBatch({ world, parts }: TieredStorage, leader: Replica, at: number): Promise<string | null> {
-  const { log } = leader;
-  const from = offset(at);
-  const reading = async () => {
-    const plan = log.plan(from, { maxBytes: 1, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
-    return await readIntact(world, leader, { ...plan, fromDisk: true }, { from, isolated: true });
-  };
-  if (leader.role.name !== "leader" || at >= log.writtenEnd) return null;
-  const read = await parts.directories.attend(log, reading()).catch((error: unknown) => {
-    if (isCorruption(error)) return null;
-    throw error;
-  });
-  if (read === null || typeof read === "string") return null;
-  const found = fingerprint(concatBytes(read.parts), at);
-  read.release();
-  return found;
 }
 
 /** @returns false if the partition has changed, or the outcome is unknown. @throws ObjectStoreError */

@@ -1,0 +1,80 @@
+/** Compares a leader's records with a manifest that its metadata does not know. Calls may throw ObjectStoreError. */
+import { EMPTY_ROW, hasRecords, pendingFrom, type TierRow } from "../../../controller/metadata/tier-table.js";
+import { offset } from "../../../platform/base/branded-id-types.js";
+import { concatBytes } from "../../../platform/base/bytes.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
+import { divergesFrom } from "../../replication/leader/align-with-tier.js";
+import { isCorruption, readIntact } from "../../replication/leader/corrupt-batch-read-handling.js";
+import type { ReplicaManagerParts } from "../../replication/replica-manager-dependencies.js";
+import type { Replica } from "../../replication/replica.js";
+import type { Manifest } from "../object-formats.js";
+import type { RemoteLog } from "../remote-log.js";
+import { headersOf } from "../select-batches.js";
+import { unlessLost } from "./search-bucket.js";
+
+type Parts = Pick<ReplicaManagerParts, "directories">;
+
+/**
+ * Searches later manifests for records that the leader lacks, as after a restore of volume snapshots.
+ * @returns their generation, or null if there are none. Unreadable objects count as such records.
+ */
+export async function findUnknownUpload(parts: Parts, remote: RemoteLog, leader: Replica, row: TierRow) {
+  let { generation } = row;
+  const isKnown = async () => {
+    const later = await remote.laterManifest(row);
+    if (later === null || !hasRecords(later.row) || later.row.end <= pendingFrom(row)) return true;
+    generation = later.row.generation;
+    return later.row.end <= leader.log.end && (await sharesHistory(parts, remote, leader, later));
+  };
+  return (await unlessLost(isKnown())) === true ? null : generation;
+}
+
+/**
+ * Whether the partition has the manifest's records, as far as both reach. Epochs cannot prove that, because a cluster
+ * that was rolled back repeats them. Histories never rejoin, so it suffices to compare the last common batch.
+ */
+export async function sharesHistory(parts: Parts, remote: RemoteLog, leader: Replica, stored: Manifest) {
+  const { log } = leader;
+  const row = leader.tier?.row ?? EMPTY_ROW;
+  const at = Math.min(log.end, stored.row.end) - 1;
+  if (divergesFrom(log, stored.row)) return false;
+  if (at < stored.row.start) {
+    // The manifest's history has deleted these offsets. Records that are newer than the manifest are not among them.
+    const uploadedMs = (await unlessLost(remote.manifest(row)))?.segments.at(-1)?.appendedMs ?? 0;
+    return (log.segments.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? uploadedMs) <= stored.writtenMs;
+  }
+  const isLocal = at >= log.start;
+  const own = isLocal
+    ? await localBatch(remote.bucket.world, parts, leader, at)
+    : await unlessLost(uploadedBatch(remote, row, at));
+  return own === null ? !isLocal : own === (await uploadedBatch(remote, stored.row, at));
+}
+
+function fingerprint(batches: Uint8Array, at: number): string | null {
+  for (const [{ baseOffset, lastOffset, crc }] of headersOf(batches))
+    if (lastOffset >= at) return `${baseOffset} ${crc}`;
+  return null;
+}
+
+async function uploadedBatch(remote: RemoteLog, row: TierRow, at: number): Promise<string | null> {
+  const { value: block } = await remote.blocks(row, ({ next }) => next > at).next();
+  return block === undefined ? null : fingerprint((await remote.download(block)).batches, at);
+}
+
+async function localBatch(world: World, parts: Parts, leader: Replica, at: number): Promise<string | null> {
+  const { log } = leader;
+  const from = offset(at);
+  const reading = async () => {
+    const plan = log.plan(from, { maxBytes: 1, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
+    return await readIntact(world, leader, { ...plan, fromDisk: true }, { from, isolated: true });
+  };
+  if (leader.role.name !== "leader" || at >= log.writtenEnd) return null;
+  const read = await parts.directories.attend(log, reading()).catch((error: unknown) => {
+    if (isCorruption(error)) return null;
+    throw error;
+  });
+  if (read === null || typeof read === "string") return null;
+  const found = fingerprint(concatBytes(read.parts), at);
+  read.release();
+  return found;
+}
