@@ -7,6 +7,9 @@ import { createInterface } from "node:readline";
 const SILENT_MAX_MS = 200_000; // of its own time on a processor: CI gives it only what others leave
 const RUNS_MAX = 150; // of one process: what a run leaves behind does not add up. A new one takes ten runs to be quick
 
+/** A simulation has no latency to protect, and these collections take a tenth less CPU time. */
+const NODE_FLAGS = ["--enable-source-maps", "--single-threaded-gc", "--no-incremental-marking", "--no-flush-bytecode"];
+
 export class Players {
   #folder;
   #idle = [];
@@ -61,7 +64,7 @@ class Player {
   #timer = null;
 
   constructor(folder, all) {
-    this.#child = spawn(process.execPath, ["--enable-source-maps", join(import.meta.dirname, "play.mjs"), folder], {
+    this.#child = spawn(process.execPath, [...NODE_FLAGS, join(import.meta.dirname, "play.mjs"), folder], {
       stdio: ["pipe", "pipe", "pipe"],
     });
     all.add(this);
