@@ -12,6 +12,9 @@ import type { RemoteLog } from "../remote-log.js";
 import { headersOf } from "../select-batches.js";
 import { unlessLost } from "./search-bucket.js";
 
+/** A download that was corrupted in transit must not suspend deletion. */
+const READ_ATTEMPTS = 10;
+
 type Parts = Pick<ReplicaManagerParts, "directories">;
 
 /**
@@ -26,7 +29,9 @@ export async function findUnknownUpload(parts: Parts, remote: RemoteLog, leader:
     generation = later.row.generation;
     return later.row.end <= leader.log.end && (await sharesHistory(parts, remote, leader, later));
   };
-  return (await unlessLost(isKnown())) === true ? null : generation;
+  let outcome: boolean | null = null;
+  for (let i = 0; outcome === null && i < READ_ATTEMPTS; i++) outcome = await unlessLost(isKnown());
+  return outcome === true ? null : generation;
 }
 
 /**
