@@ -1,6 +1,8 @@
 /** Tiered topics under faults of the bucket, the disks and the leaders. */
 import { expect, test, vi } from "vitest";
+import { readSmallFile, writeSmallFile } from "../../../src/broker/log/files/small-files.js";
 import { PartitionLog } from "../../../src/broker/log/partition-log.js";
+import { unlinkDurably } from "../../../src/platform/world/atomic-file.js";
 import type { Incarnation } from "../../../src/testing/simulator/cluster/node.js";
 import { DELAY_MS, range, TIERED, TieredStage } from "./tiered-stage.js";
 
@@ -180,6 +182,27 @@ test.each([1, 2])("a producer snapshot that node %i has lost is rebuilt before i
   if (id === 2) await stage.moveTo(2);
   await stage.moveTo(3);
   expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+});
+
+test("a producer snapshot that a restart has left unsynced is synced before its records leave", async () => {
+  const stage = await TieredStage.make({}, [1]);
+  const heal = stage.bucket.inject({ outage: "fail" });
+  await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  await stage.write(4);
+  await stage.until("the roll has ended", () => stage.replica().log.segments[0]?.indexed === true);
+  // As if the process had crashed during the roll.
+  const { disk } = stage.services().tier.world;
+  const path = "/data/t-0/00000000000000000004.snapshot";
+  const bytes = readSmallFile(disk, path) as Uint8Array;
+  await unlinkDurably(disk, path);
+  writeSmallFile(disk, path, bytes);
+  heal();
+  await stage.offloaded();
+  const node = stage.cluster.node(1);
+  node.machine.powerLoss("none");
+  node.start();
+  await stage.until("it is ready", () => node.isReady);
+  expect(stage.replica(1).log.hasProducer(7n)).toBe(true);
 });
 
 test("the leader epochs of deleted local segments survive a power loss", async () => {

@@ -15,7 +15,7 @@ import { parsePartitionDirName } from "../files/file-names.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
-import { repairSnapshot } from "../recover/repair-snapshot.js";
+import { persistSnapshot } from "../recover/repair-snapshot.js";
 import type { Segment } from "../segment.js";
 import { deletions, expiredSegments, type SegmentFacts } from "./retention.js";
 import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
@@ -52,7 +52,7 @@ export class LogStart {
     // The records remain readable in the bucket, but recovery can no longer find their leader epochs and producers.
     if (to > (this.state.tiered?.start ?? Infinity)) {
       await unlessExhausted(() => this.files.saveEpochs(this.state));
-      await unlessExhausted(() => repairSnapshot(this.state, this.files, to));
+      await unlessExhausted(() => persistSnapshot(this.state, this.files, to));
     }
     if (await unlessExhausted(() => this.#raise(to))) return;
     this.dropSegments();

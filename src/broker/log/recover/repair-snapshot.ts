@@ -1,5 +1,6 @@
 /** Restores the producer snapshot of a tiered log's segment, while the batches before that segment are still local. */
-import { syncFile } from "../files/small-files.js";
+import { segmentName } from "../files/file-names.js";
+import { readSmallFile, syncFile, writeTail } from "../files/small-files.js";
 import { type DerivedFiles, snapshotFiles } from "../files/snapshot-and-checkpoint-files.js";
 import type { LogState } from "../log-state.js";
 import { segmentOf } from "../read/find-batch.js";
@@ -25,6 +26,24 @@ export async function repairSnapshot(state: LogState, files: DerivedFiles, offse
   producers.release();
   await files.removeSnapshots((one) => one === upTo); // it may be a hard link
   files.writeSnapshot(upTo, written, segments);
-  for (const { name } of written) await syncFile(services.disk, files.path(name));
-  await services.disk.syncDirectory(directory);
+}
+
+/**
+ * Makes the snapshot durable before the earlier segments are deleted. After a crash during a roll, or a failed fsync,
+ * it may exist only in the page cache, even in pages that count as clean. So the same bytes are written again.
+ * @throws DiskFault "full"
+ */
+export async function persistSnapshot(state: LogState, files: DerivedFiles, offset: number): Promise<void> {
+  await repairSnapshot(state, files, offset);
+  const { services, segments } = state;
+  const segment = segments[segmentOf(segments, offset)];
+  if (segment === undefined || segment === segments[0]) return;
+  for (const kind of ["producers", "snapshot"] as const) {
+    const path = files.path(segmentName(segment.base, kind));
+    const bytes = readSmallFile(services.disk, path);
+    if (bytes === null) return;
+    writeTail(services.disk, path, 0, bytes);
+    await syncFile(services.disk, path);
+  }
+  await services.disk.syncDirectory(files.directory);
 }
