@@ -15,6 +15,7 @@ export interface TierRules {
   readonly lagMs: number;
   readonly lagBytes: number;
   readonly isCopying: boolean;
+  readonly allowsUnclean: boolean;
 }
 
 export function tierRules(settings: EffectiveTopicSettings): TierRules {
@@ -27,7 +28,15 @@ export function tierRules(settings: EffectiveTopicSettings): TierRules {
     return limit === -1 ? local(unit) : limit;
   };
   const isCopying = !settings.flag("remote.log.copy.disable");
-  return { localMs: local("ms"), localBytes: local("bytes"), lagMs: lag("ms"), lagBytes: lag("bytes"), isCopying };
+  const allowsUnclean = settings.flag("unclean.leader.election.enable");
+  return {
+    localMs: local("ms"),
+    localBytes: local("bytes"),
+    lagMs: lag("ms"),
+    lagBytes: lag("bytes"),
+    isCopying,
+    allowsUnclean,
+  };
 }
 
 export interface UploadRange {

@@ -218,7 +218,9 @@ export class TieredPartition implements BlockSource {
     // Nothing is committed over later uploads if the log has a gap, or if the current manifest is lost.
     if (replica.log.start > pendingFrom(row)) return;
     await remote.manifest(row);
-    const unknown = await findUnknownUpload(parts, remote, replica, row);
+    let unknown = await findUnknownUpload(parts, remote, replica, row);
+    // An unclean election discards the previous leader's unfinished upload, like the rest of its newest records.
+    if (this.#settings.allowsUnclean && unknown === row.generation + 1) unknown = null;
     if (unknown !== null && isLeading()) await this.#suspendDeletion();
     if (isLeading()) this.#searched = { epoch: replica.epoch, unknown };
   }
