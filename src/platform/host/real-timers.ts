@@ -27,7 +27,7 @@ export const setInterval: Start = isMockedByNode(timers.setInterval)
   ? socketTimers({ repeats: true })
   : original(timers, "setInterval");
 
-export const setImmediate: (callback: () => void) => NodeJS.Immediate | undefined = isMockedByNode(timers.setImmediate)
+export const setImmediate: (callback: () => void) => void = isMockedByNode(timers.setImmediate)
   ? (callback) => void promises.scheduler.yield().then(callback)
   : original(timers, "setImmediate");
 

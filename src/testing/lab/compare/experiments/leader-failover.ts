@@ -16,6 +16,7 @@ const EVERY_MS = 10;
  */
 const PARTITIONS = 3;
 const TIMEOUT = { withinMs: 60_000, lookMs: 5 };
+const STEADY_RECORDS = 20;
 const STOP_MS = 30_000;
 
 export function leaderFailover(leaseMs: number): Experiment {
@@ -43,6 +44,10 @@ async function failOver(trial: Trial, written: Written, kind: Kind) {
   if (found === undefined || found.leader === null)
     throw new Error("only the active controller's broker leads partitions");
   const { writer, leader } = found;
+  // The preceding election of preferred leaders also interrupts the writer, and must not count toward this failover.
+  await until(trial.lab.world, TIMEOUT, "the leader acknowledges steadily", () =>
+    writer.acknowledged.slice(-STEADY_RECORDS).every(({ by }) => by === leader),
+  );
   const victim = cluster.process(leader);
   const faultMs = machineMs();
   const stopped = kind === "stopped" ? victim.stop(STOP_MS) : victim.signal(kind === "killed" ? "SIGKILL" : "SIGSTOP");
