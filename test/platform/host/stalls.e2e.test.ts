@@ -19,22 +19,19 @@ const awaitTicks = async (count) => { for (const end = ticks + count; ticks < en
   await sleep(1_200);
   const idleTicks = ticks;
   await awaitTicks(1);
-  const before = ticks;
-  busyMs += 100;
-  await new Promise(setImmediate);
-  const earlyTicks = ticks - before;
-  await awaitTicks(2);
+  busyMs += 400;
+  await awaitTicks(3);
   busyMs += 60_000;
   await awaitTicks(2);
-  console.log(JSON.stringify({ idleTicks, earlyTicks, stalledMs: stalls.at(-1) }));
+  console.log(JSON.stringify({ idleTicks, reportsShortTasks: stalls.includes(400), stalledMs: stalls.at(-1) }));
 })();
 `;
 
-test("the stall monitor rarely wakes an idle thread, resumes when work arrives, and reports a stall", async () => {
+test("the stall monitor rarely wakes an idle thread, and reports a stall, but no burst of short tasks", async () => {
   const built = buildHost();
   onTestFinished(() => built.remove());
   const { stdout } = await promisify(execFile)(process.execPath, [built.script("stalls.cjs", SCRIPT)]);
   const { idleTicks, ...rest } = JSON.parse(stdout) as { idleTicks: number };
   expect(idleTicks).toBeLessThanOrEqual(5);
-  expect(rest).toEqual({ earlyTicks: 1, stalledMs: 60_000 });
+  expect(rest).toEqual({ reportsShortTasks: false, stalledMs: 60_000 });
 });

@@ -2,13 +2,13 @@
 import { openSync, readSync } from "node:fs";
 import { samples } from "../../world/metrics-interface.js";
 import type { Pause, World } from "../../world/side-effects-interface.js";
-import { clearTimeout, realNowMs, setImmediate, setTimeout } from "../real-timers.js";
+import { realNowMs, setTimeout } from "../real-timers.js";
 import { loopTime, STALL_MS, TICK_MS } from "./event-loop-stall-time.js";
 import { stallCause, type StallCause, type StallFacts } from "./event-loop-stall-cause.js";
 
 /** Within this time after a logged stall, only one that is twice as long is logged too. All are counted. */
 const LOG_INTERVAL_MS = 10_000;
-/** Frequent ticks would cause a third of an idle node's CPU usage. */
+/** Frequent ticks would cause a quarter of an idle node's CPU usage. */
 const IDLE_TICK_MS = 500;
 /** A thread is idle while it is busy for less than this fraction of the time. */
 const IDLE_UTILIZATION = 0.05;
@@ -21,8 +21,7 @@ export function watchStalls(world: World, thread: string): void {
   const readCpu = cpuReader();
   let pauses: Pause[] = [];
   const watch = world.watchThread?.((pause) => pauses.push(pause));
-  const busyMs = () => watch?.busyMs() ?? 0;
-  const read = () => ({ atMs: realNowMs(), busyMs: busyMs(), ...readCpu() });
+  const read = () => ({ atMs: realNowMs(), busyMs: watch?.busyMs() ?? 0, ...readCpu() });
   let continuedMs = -Infinity;
   process.on("SIGCONT", () => (continuedMs = realNowMs()));
   let before = read();
@@ -35,26 +34,20 @@ export function watchStalls(world: World, thread: string): void {
     if (stall !== null) report({ ...stall, gcMs: overlapMs(pauses, stall), wasStopped: continuedMs > stall.fromMs });
     const now = read();
     const work = world.slices.times.takeLongest();
-    // A stall may begin anywhere between two ticks, so the lateness alone would miss its first part.
-    const stalledMs = Math.max(now.atMs - before.atMs - intervalMs, now.busyMs - before.busyMs);
+    // A stall may begin anywhere between two ticks, so the lateness alone would miss its first part. In a long
+    // interval, many short tasks could add up to a stall, so the threshold is higher.
+    const [elapsedMs, busyMs] = [now.atMs - before.atMs, now.busyMs - before.busyMs];
+    const isOneStall = busyMs - (intervalMs - TICK_MS) >= STALL_MS;
+    const stalledMs = Math.max(elapsedMs - intervalMs, isOneStall ? busyMs : 0);
     const [cpuMs, runQueueMs] = [now.cpuMs - before.cpuMs, now.runQueueMs - before.runQueueMs];
     stall =
       stalledMs < STALL_MS ? null : { fromMs: before.atMs, toMs: now.atMs, stalledMs, cpuMs, runQueueMs, diskMs, work };
     pauses = pauses.filter(({ toMs }) => toMs > before.atMs);
-    const isIdle = stall === null && now.busyMs - before.busyMs < IDLE_UTILIZATION * (now.atMs - before.atMs);
+    const isIdle = stall === null && busyMs < IDLE_UTILIZATION * elapsedMs;
     intervalMs = isIdle ? IDLE_TICK_MS : TICK_MS;
     loopTime.tick(intervalMs);
     before = now;
-    const timer = setTimeout(tick, intervalMs).unref();
-    // Ticks early if work arrives, or many short tasks would add up to a stall. An unreferenced immediate runs in the
-    // next iteration of the event loop, without causing one.
-    const tickIfBusy = (): void => {
-      if (before !== now) return;
-      if (busyMs() - now.busyMs < TICK_MS) return void setImmediate(tickIfBusy)?.unref();
-      clearTimeout(timer);
-      tick();
-    };
-    if (isIdle) tickIfBusy();
+    setTimeout(tick, intervalMs).unref();
   };
   tick();
 }
