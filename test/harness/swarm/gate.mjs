@@ -8,8 +8,11 @@ import { describe, KINDS } from "./report.mjs";
 /** They show that the checkers of durability, elections, idempotence and self-reports can still fail. */
 const MUTANTS = ["ack-before-fsync", "vote-before-fsync", "dedup-forgotten", "loss-invented"];
 
+/** `--short` omits regression plans that are this long. They were never minimized, and take half of the time. */
+const LONG_FAULTS_MS = 60_000;
+
 /** @param only plays just the plans whose names match, and nothing else */
-export async function playGate(players, report, { only, keep, known }) {
+export async function playGate(players, report, { only, keep, known, short }) {
   const knownFailures = plansIn(known);
   const isKnown = ({ plan }) =>
     knownFailures.some((one) => isDeepStrictEqual(one.plan, { ...plan, violates: one.plan.violates }));
@@ -36,7 +39,7 @@ export async function playGate(players, report, { only, keep, known }) {
     "narrow plans": fixedPlans("narrow"),
     "full plans": fixedPlans("full"),
     "tiered plans": fixedPlans("tiered"),
-    "regression plans": plansIn(REGRESSIONS),
+    "regression plans": plansIn(REGRESSIONS).filter(({ plan }) => !short || plan.phases.faultsMs < LONG_FAULTS_MS),
   };
   await Promise.all([
     ...Object.entries(groups).flatMap(([group, jobs]) =>

@@ -8,13 +8,14 @@ import { Report } from "./report.mjs";
 import { playSoak } from "./soak.mjs";
 
 const USAGE = `usage: node test/harness/swarm/run.mjs MODE [--jobs N] [--keep DIRECTORY] [--verbose]
-  --gate    [--only REGEX] [--known DIRECTORY]
+  --gate    [--short] [--only REGEX] [--known DIRECTORY]
   --soak    [--only narrow|full|tiered] [--minutes 60] [--seeds N] [--salt TEXT] [--mutants all|N] [--shrink-seconds 600]
   --extend  appends fixed plans, up to the numbers in plans.mjs`;
 
 const { values: flags } = parseArgs({
   options: {
     gate: { type: "boolean" },
+    short: { type: "boolean" },
     soak: { type: "boolean" },
     extend: { type: "boolean" },
     verbose: { type: "boolean" },
