@@ -6,6 +6,7 @@ import { readSmallFile } from "./files/small-files.js";
 import type { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
 import { type EpochStart, LeaderEpochCache } from "./leader-epoch-cache.js";
 import type { LogState } from "./log-state.js";
+import { areBatchesIntact, isSnapshotIntact } from "./producers/producer-snapshot.js";
 
 export interface ResumePoint {
   readonly offset: number;
@@ -21,6 +22,10 @@ const HEAD_BYTES = 20;
 
 export function withoutProducers(offset: number, epochs: readonly EpochStart[] = []): ResumePoint {
   return { offset, epochs, snapshot: new Uint8Array(0), producers: new Uint8Array(0) };
+}
+
+export function hasProducerState({ snapshot, producers }: ResumePoint): boolean {
+  return isSnapshotIntact(snapshot) && areBatchesIntact(producers);
 }
 
 /** @param offset the base offset of a segment */

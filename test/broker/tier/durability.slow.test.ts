@@ -184,6 +184,18 @@ test.each([1, 2])("a producer snapshot that node %i has lost is rebuilt before i
   expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
 });
 
+test("a new follower does not start at a producer snapshot that its leader has lost", async () => {
+  const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1, 2]);
+  await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  await stage.write(4);
+  await stage.until("the segment is uploaded", () => stage.row.end === 4);
+  stage.cluster.node(2).machine.disk.tree.unlink("/data/t-0/00000000000000000004.snapshot");
+  stage.bucket.inject({ outage: "fail" });
+  await stage.moveTo(2);
+  await stage.moveTo(3);
+  expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+});
+
 test("a producer snapshot that a restart has left unsynced is synced before its records leave", async () => {
   const stage = await TieredStage.make({}, [1]);
   const heal = stage.bucket.inject({ outage: "fail" });

@@ -6,8 +6,9 @@
  * never starts below its oldest segment.
  */
 import type { Timer } from "../../../platform/world/clock.js";
+import { isCrowded } from "../../../platform/world/disk.js";
 import { expiryOf } from "../../../platform/world/expiry-clocks.js";
-import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-disk.js";
+import { FULL_RETRY_MS, retryWhileExhausted, unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
@@ -50,14 +51,22 @@ export class LogStart {
         to,
       );
     // The records remain readable in the bucket, but recovery can no longer find their leader epochs and producers.
-    if (to > (this.state.tiered?.start ?? Infinity)) {
-      await unlessExhausted(() => this.files.saveEpochs(this.state));
-      await unlessExhausted(() => persistSnapshot(this.state, this.files, to));
-    }
-    if (await unlessExhausted(() => this.#raise(to))) return;
+    const isInTier = to > (this.state.tiered?.start ?? Infinity);
+    const saveEpochs = () => unlessExhausted(() => this.files.saveEpochs(this.state));
+    const hasEpochs = !isInTier || (await saveEpochs());
+    if (isInTier) await unlessExhausted(() => this.#persistSnapshot(to));
+    if ((await unlessExhausted(() => this.#raise(to))) && hasEpochs) return;
     this.dropSegments();
     await this.removeDropped();
     await this.#saveAgain();
+    if (!hasEpochs) await saveEpochs();
+  }
+
+  /** Waits for file descriptors, but not for disk space, which only the deletion may free. */
+  #persistSnapshot(at: number): Promise<void> {
+    const { services, state, files } = this;
+    const persist = () => persistSnapshot(state, files, at);
+    return retryWhileExhausted(services.world.clock, persist, (fault) => isCrowded(fault) && !state.closed);
   }
 
   async #saveAgain(): Promise<void> {

@@ -87,6 +87,12 @@ export function encodeBatches({ table, transactions: { ended } }: Producers): Bu
   return bytes;
 }
 
+export const isSnapshotIntact = (bytes: Uint8Array): boolean =>
+  bytes.length >= ENTRIES_AT && viewOf(bytes).getUint32(CHECKSUM_AT) === crc32c(bytes.subarray(CHECKED_FROM));
+
+export const areBatchesIntact = (bytes: Uint8Array): boolean =>
+  bytes.length >= BATCHES_AT && viewOf(bytes).getUint32(0) === crc32c(bytes.subarray(4));
+
 /** Returns null for a corrupt file. The state can then be rebuilt from an older snapshot and the log. */
 export function decodeSnapshot(bytes: Uint8Array, nowMs: number): Producers | null {
   return finish(readEntries(bytes, nowMs));
@@ -113,8 +119,7 @@ function finish<Result>(steps: Steps<Result>): Result {
 function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null> {
   const view = viewOf(bytes);
   if (
-    bytes.length < ENTRIES_AT ||
-    view.getUint32(CHECKSUM_AT) !== crc32c(bytes.subarray(CHECKED_FROM)) ||
+    !isSnapshotIntact(bytes) ||
     view.getInt16(0) !== VERSION ||
     bytes.length !== ENTRIES_AT + view.getInt32(CHECKED_FROM) * ENTRY_BYTES
   )
@@ -143,7 +148,7 @@ function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null>
 
 function* readDetails(producers: Producers, bytes: Uint8Array): Steps<boolean> {
   const view = viewOf(bytes);
-  if (bytes.length < BATCHES_AT || view.getUint32(0) !== crc32c(bytes.subarray(4))) return false;
+  if (!areBatchesIntact(bytes)) return false;
   const { table } = producers;
   let at = BATCHES_AT;
   let previousRow = -1;

@@ -1,4 +1,5 @@
 /** Restores the producer snapshot of a tiered log's segment, while the batches before that segment are still local. */
+import { isFull } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeTail } from "../files/small-files.js";
 import { type DerivedFiles, snapshotFiles } from "../files/snapshot-and-checkpoint-files.js";
@@ -42,7 +43,11 @@ export async function persistSnapshot(state: LogState, files: DerivedFiles, offs
     const path = files.path(segmentName(segment.base, kind));
     const bytes = readSmallFile(services.disk, path);
     if (bytes === null) return;
-    writeTail(services.disk, path, 0, bytes);
+    try {
+      writeTail(services.disk, path, 0, bytes);
+    } catch (error) {
+      if (!isFull(error)) throw error; // a copy-on-write file system needs space even to overwrite
+    }
     await syncFile(services.disk, path);
   }
   await services.disk.syncDirectory(files.directory);

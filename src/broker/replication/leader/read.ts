@@ -189,7 +189,8 @@ export class Reader {
     const from = Number(item.fetchOffset);
     const restart =
       replica.tier === null || options.replica === null ? null : restartOffset(replica, item, options.replica.id);
-    if (restart !== null) return this.#restart(replica, restart, limits.left);
+    const restarted = restart === null ? null : this.#restart(replica, restart, limits.left);
+    if (restarted !== null) return restarted;
     if (from < log.visibleStart) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const diverging = this.#divergence(replica, item);
     // OFFSET_OUT_OF_RANGE makes a consumer reset its position. If this broker is a stale leader, its log may merely
@@ -263,7 +264,7 @@ export class Reader {
     });
   }
 
-  #restart(replica: Replica, at: number, maxBytes: number): Lookup {
+  #restart(replica: Replica, at: number, maxBytes: number): Lookup | null {
     try {
       return restartFollower(replica, at, maxBytes);
     } catch (error) {

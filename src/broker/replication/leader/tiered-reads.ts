@@ -5,7 +5,7 @@ import { bytesTotal } from "../../../platform/base/bytes.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { ReadRecords } from "../../log/read/read-records.js";
 import { emptyBatches } from "../../log/recover/salvage.js";
-import { encodeResumePoint } from "../../log/resume-point.js";
+import { encodeResumePoint, hasProducerState } from "../../log/resume-point.js";
 import type { Replica } from "../replica.js";
 import type { FetchItem, FetchOptions, FetchPlan, Lookup } from "../request-types.js";
 import type { Tier, TierRange } from "../tier-interface.js";
@@ -53,15 +53,22 @@ export function restartOffset({ log, tier, role }: Replica, item: FetchItem, fol
   const isBehind = from < Math.max(start, log.start);
   const isNew = item.lastFetchedEpoch < 0 && from <= end && !role.view.isr.includes(follower);
   if (!isBehind && !isNew) return null;
-  const at = Math.max(
-    log.start,
-    log.segments.findLast(({ base }, i, all) => base <= end && all[i - 1]?.indexed !== false)?.base ?? 0,
-  );
+  const newest = log.segments.findLast(({ base }, i, all) => base <= end && all[i - 1]?.indexed !== false)?.base ?? 0;
+  const at = Math.max(log.start, newest);
   return at > start && (isBehind || log.epochAt(offset(at - 1)) >= 0) ? at : null;
 }
 
-/** Sends the state at `at` in place of records, so that followers need no bucket. If it does not fit, they retry. */
-export function restartFollower(replica: Replica, at: number, maxBytes: number): Lookup {
-  const state = maxBytes > 0 ? encodeResumePoint(replica.log.resumePoint(at)) : null;
-  return { ...failed(MOVED, null, { replica }), plan: state && planOf(inMemory([state], at, at), at, false) };
+/**
+ * Sends the state at `wanted` in place of records, so that followers need no bucket. If it does not fit, they retry.
+ * @returns null if the follower must fetch all records instead
+ */
+export function restartFollower(replica: Replica, wanted: number, maxBytes: number): Lookup | null {
+  const { log } = replica;
+  const moved = failed(MOVED, null, { replica });
+  if (maxBytes <= 0) return moved;
+  const point = log.resumePoint(wanted);
+  // A power loss during a roll can lose any snapshot but that of the first segment.
+  if (wanted > log.start && !hasProducerState(point))
+    return log.start > log.visibleStart ? restartFollower(replica, log.start, maxBytes) : null;
+  return { ...moved, plan: planOf(inMemory([encodeResumePoint(point)], wanted, wanted), wanted, false) };
 }
