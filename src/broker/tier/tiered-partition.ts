@@ -17,6 +17,7 @@ import { divergesFrom } from "../replication/leader/align-with-tier.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { Replica, TopicRules } from "../replication/replica.js";
 import type { BlockSource } from "./block-cache.js";
+import type { BucketCleaner } from "./bucket-cleaner.js";
 import { storeError } from "./bucket.js";
 import type { TopicDescription } from "./object-formats.js";
 import type { RemoteLog } from "./remote-log.js";
@@ -31,7 +32,7 @@ import {
   tierRules,
 } from "./segment-rules.js";
 import { findExpired } from "./total-retention.js";
-import { Upload, type UploadParts, UploadStopped } from "./uploader.js";
+import { bucketIsAhead, Upload, type UploadParts, UploadStopped } from "./uploader.js";
 import { extendStreak, type FailureStreak, isPersistent, type TierProblem } from "./tier-problems.js";
 
 const COMMIT_ATTEMPT_MS = 5_000;
@@ -40,7 +41,7 @@ const RETRY = { firstMs: 250, maxMs: 15_000 };
 export interface PartitionParts extends UploadParts, Pick<ReplicaManagerParts, "nodeId" | "defaults"> {
   /** Limits how many partitions run each job concurrently. */
   readonly slots: Readonly<Record<JobName, Semaphore>>;
-  readonly suspendDeletion: (prefix: string) => Promise<void>;
+  readonly cleaner: BucketCleaner;
   /** Schedules a call of `check`. */
   readonly recheck: (partition: TieredPartition) => void;
 }
@@ -201,9 +202,12 @@ export class TieredPartition implements BlockSource {
     const replaces = this.row.generation;
     this.#described = null;
     if (this.#searched?.epoch !== this.replica.epoch) await this.#protectUnknownUpload(isLeading);
+    const unknown = this.#searched?.unknown ?? -1;
+    // A restore takes the manifest that reaches furthest, so this leader's uploads would hide the unknown ones.
+    if (unknown > replaces && (await this.parts.cleaner.findForeignClaims()).length > 0) throw bucketIsAhead();
     if (!isLeading()) return;
     // Skipping the unknown generations keeps the next leader from suspending deletion again after `tier claim`.
-    const generation = Math.max(replaces, this.#searched?.unknown ?? 0) + 1;
+    const generation = Math.max(replaces, unknown) + 1;
     const [upload, due] = [new Upload(this.parts, this, isLeading, generation), nextUpload(this.#due())];
     if (this.#failures.has("upload")) await upload.checkBeforeRetry(due);
     const { row, topic } = await upload.run(due, this.#topic);
@@ -215,12 +219,16 @@ export class TieredPartition implements BlockSource {
   /** The next commit turns later uploads into garbage, so deletion is suspended if they are the only copy. */
   async #protectUnknownUpload(isLeading: () => boolean): Promise<void> {
     const { row, remote, replica, parts } = this;
+    this.#searched = null;
     // Nothing is committed over later uploads if the log has a gap, or if the current manifest is lost.
     if (replica.log.start > pendingFrom(row)) return;
     await remote.manifest(row);
     let unknown = await findUnknownUpload(parts, remote, replica, row);
     // An unclean election discards the previous leader's unfinished upload, like the rest of its newest records.
-    if (this.#settings.allowsUnclean && unknown === row.generation + 1) unknown = null;
+    if (this.#settings.allowsUnclean && unknown === row.generation + 1) {
+      this.world.logger.warn({ log: replica.log.key }, "discarding an upload with records that the new leader lacks");
+      unknown = null;
+    }
     if (unknown !== null && isLeading()) await this.#suspendDeletion();
     if (isLeading()) this.#searched = { epoch: replica.epoch, unknown };
   }
@@ -230,7 +238,7 @@ export class TieredPartition implements BlockSource {
     // A deposed leader would mistake its successor's uploads for unknown ones. This update changes nothing.
     const { results } = await this.#send({ op: "start", start: row.start });
     if (results[0]?.error !== "NONE") throw new UploadStopped();
-    await parts.suspendDeletion(remote.prefix);
+    await parts.cleaner.suspend(remote.prefix);
     this.world.logger.error(
       { topic: replica.topic, partition: replica.partition },
       'the bucket has records that this cluster lacks, so no object is deleted: run "kontiki tier restore --dry-run"',

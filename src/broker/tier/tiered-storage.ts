@@ -76,7 +76,7 @@ export class TieredStorage implements Tier {
         trim: new Semaphore(16),
         reread: new Semaphore(1),
       },
-      suspendDeletion: (prefix) => this.cleaner.suspend(prefix),
+      cleaner: this.cleaner,
       recheck: (partition) => this.#recheck(partition),
     };
     this.#checkChanged = new DeferredTask(

@@ -31,6 +31,9 @@ export class UploadStopped extends Error {
   override readonly name = "UploadStopped";
 }
 
+export const bucketIsAhead = (): UploadStopped =>
+  new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');
+
 /** Another replica may still have the records, so they are never skipped. */
 const missingOffsets = (which: string, to: number) =>
   new UploadStopped(
@@ -132,8 +135,7 @@ export class Upload {
       if (!hasRecords(this.#row)) return null;
       throw missingOffsets(`${gap.from} to ${gap.to - 1}`, gap.to);
     }
-    if (later.row.end > log.end || divergesFrom(log, later.row))
-      throw new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');
+    if (later.row.end > log.end || divergesFrom(log, later.row)) throw bucketIsAhead();
     if (await this.#referencesGarbage(later))
       throw new UploadStopped(
         `the leader lacks offsets ${gap.from} to ${gap.to - 1}, and their objects may be deleted: move the leadership to another replica, or run "kontiki tier restore --dry-run"`,

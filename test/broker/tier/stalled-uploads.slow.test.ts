@@ -52,6 +52,24 @@ test("a later manifest is not adopted if some of its objects are already garbage
   expect(await stage.read()).toEqual(range(0, 9));
 });
 
+test("corrupt downloads of the previous leader's unfinished upload do not suspend deletion", async () => {
+  const stage = await TieredStage.make({}, [1, 2]);
+  await stage.until("the first manifest is committed", () => stage.row.generation > 0);
+  stage.bucket.inject({ outage: "fail", machine: "n1", when: ({ op }) => op === "get" });
+  await stage.write(5);
+  await stage.until("the next manifest is written", () => stage.keys(".manifest").length === 2);
+  const [key = ""] = stage.keys(".log");
+  const intact = stage.bucket.objects.get(key) as Uint8Array;
+  stage.bucket.objects.set(key, new Uint8Array(intact.length));
+  stage.down(1);
+  await stage.leads(2);
+  await stage.sim.sleep(10_000);
+  expect(stage.services(2).tier.status(stage.replica(2))?.problem).toContain(key);
+  stage.bucket.objects.set(key, intact);
+  await stage.until("the unfinished upload is removed", () => !stage.bucket.objects.has(key));
+  expect(await stage.read()).toEqual(range(0, 5));
+});
+
 test("retries do not upload the records before a corrupt batch again", async () => {
   const stage = await TieredStage.make({ "remote.copy.lag.ms": "3600000", "local.retention.bytes": "-2" }, [1]);
   await stage.write(9);

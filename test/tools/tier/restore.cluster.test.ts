@@ -133,20 +133,21 @@ test("a cluster from volume snapshots keeps later uploads, even if it knows the 
   expect(await site.read()).toEqual([...names("a", 5), ...names("b", 3)]);
 });
 
-test("later uploads are kept until they are discarded, even if other records have reached their offsets", async () => {
+test("later uploads are kept until they are discarded, even if other records have passed their offsets", async () => {
   const sites = await withRecentSnapshot();
   const offline = await sites.start("snapshot", 1, { "remote.log.storage.url": "" });
-  await offline.write(names("c", 3)); // in the same leader epoch as b0
+  await offline.write(names("c", 6)); // in the same leader epoch as b0
   await offline.stop();
   const site = await sites.start("snapshot");
   await sites.claimed(8);
   expect(await site.run("tier claim --yes", 1)).toMatch(/orders-0.*--discard/);
   await site.run("tier claim --yes --discard");
+  await eventually(() => sites.ends().at(-1)).toBe(10);
   await site.stop();
 
   const restarted = await sites.start("snapshot");
-  await eventually(() => sites.ends()).toEqual([7]);
-  expect(await restarted.read()).toEqual([...names("a", 5), ...names("c", 3)]);
+  await eventually(() => sites.ends()).toEqual([10]);
+  expect(await restarted.read()).toEqual([...names("a", 5), ...names("c", 6)]);
 });
 
 test("a leader adopts later uploads even if the manifest in its recovered metadata was deleted", async () => {

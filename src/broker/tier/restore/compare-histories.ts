@@ -7,36 +7,37 @@ import { divergesFrom } from "../../replication/leader/align-with-tier.js";
 import { isCorruption, readIntact } from "../../replication/leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../../replication/replica-manager-dependencies.js";
 import type { Replica } from "../../replication/replica.js";
+import { storeError } from "../bucket.js";
 import type { Manifest } from "../object-formats.js";
 import type { RemoteLog } from "../remote-log.js";
 import { headersOf } from "../select-batches.js";
+import { UploadStopped } from "../uploader.js";
 import { unlessLost } from "./search-bucket.js";
-
-/** A download that was corrupted in transit must not suspend deletion. */
-const READ_ATTEMPTS = 10;
 
 type Parts = Pick<ReplicaManagerParts, "directories">;
 
 /**
  * Searches later manifests for records that the leader lacks, as after a restore of volume snapshots.
- * @returns their generation, or null if there are none. Unreadable objects count as such records.
+ * @returns their generation, or null if there are none
+ * @throws UploadStopped
  */
 export async function findUnknownUpload(parts: Parts, remote: RemoteLog, leader: Replica, row: TierRow) {
-  let { generation } = row;
-  const isKnown = async () => {
-    const later = await remote.laterManifest(row);
-    if (later === null || !hasRecords(later.row) || later.row.end <= pendingFrom(row)) return true;
-    generation = later.row.generation;
-    return later.row.end <= leader.log.end && (await sharesHistory(parts, remote, leader, later));
-  };
-  let outcome: boolean | null = null;
-  for (let i = 0; outcome === null && i < READ_ATTEMPTS; i++) outcome = await unlessLost(isKnown());
-  return outcome === true ? null : generation;
+  const later = await remote.laterManifest(row);
+  if (later === null || !hasRecords(later.row) || later.row.end <= pendingFrom(row)) return null;
+  const { end, generation } = later.row;
+  if (end > leader.log.end) return generation;
+  const isKnown = await sharesHistory(parts, remote, leader, later).catch((error: unknown) => {
+    if (storeError(error).code === "missing") return true; // the leader epochs match, and no batch is left to compare
+    throw error;
+  });
+  if (isKnown === null) throw new UploadStopped(`the local log cannot be read at offset ${end - 1}`);
+  return isKnown ? null : generation;
 }
 
 /**
  * Whether the partition has the manifest's records, as far as both reach. Epochs cannot prove that, because a cluster
  * that was rolled back repeats them. Histories never rejoin, so it suffices to compare the last common batch.
+ * @returns null if the local batch cannot be read
  */
 export async function sharesHistory(parts: Parts, remote: RemoteLog, leader: Replica, stored: Manifest) {
   const { log } = leader;
@@ -52,7 +53,7 @@ export async function sharesHistory(parts: Parts, remote: RemoteLog, leader: Rep
   const own = isLocal
     ? await localBatch(remote.bucket.world, parts, leader, at)
     : await unlessLost(uploadedBatch(remote, row, at));
-  return own === null ? !isLocal : own === (await uploadedBatch(remote, stored.row, at));
+  return own === null ? !isLocal || null : own === (await uploadedBatch(remote, stored.row, at));
 }
 
 function fingerprint(batches: Uint8Array, at: number): string | null {
@@ -71,7 +72,7 @@ async function localBatch(world: World, parts: Parts, leader: Replica, at: numbe
   const from = offset(at);
   const reading = async () => {
     const plan = log.plan(from, { maxBytes: 1, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
-    return await readIntact(world, leader, { ...plan, fromDisk: true }, { from, isolated: true });
+    return await readIntact(world, leader, { ...plan, fromDisk: true }, { from, isolated: false });
   };
   if (leader.role.name !== "leader" || at >= log.writtenEnd) return null;
   const read = await parts.directories.attend(log, reading()).catch((error: unknown) => {

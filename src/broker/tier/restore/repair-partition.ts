@@ -52,7 +52,7 @@ async function compare(tier: TieredStorage, remote: RemoteLog, leader: Replica, 
   const isLost =
     hasRecords(row) && (await unlessLost(remote.bucket.get(key, (bytes) => decodeDocument(key, bytes)))) === null;
   if (!isLost && end <= pendingFrom(row)) return "current";
-  if (!(await sharesHistory(tier.parts, remote, leader, stored))) return "diverged";
+  if ((await sharesHistory(tier.parts, remote, leader, stored)) !== true) return "diverged";
   // The leader uploads local records by itself. The manifest may even be its own, and about to be committed.
   return !isLost && log.start <= pendingFrom(currentRow(leader)) && end <= log.end ? "current" : "behind";
 }
