@@ -228,6 +228,22 @@ test("the leader epochs of deleted local segments survive a power loss", async (
   expect(stage.replica(2).log.resumePoint(8).epochs).toEqual([{ epoch: 0, start: 0 }]);
 });
 
+test("a full disk keeps uploaded segments until their leader epochs can be saved", async () => {
+  const broker = { "log.flush.offset.checkpoint.interval.ms": "600000" };
+  const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1, 2], broker);
+  await stage.write(9);
+  await stage.until("all is uploaded", () => stage.replica(2).tier?.row.end === 8);
+  const node = stage.cluster.node(2);
+  node.machine.disk.fault({ full: true });
+  await stage.replica(2).log.dropLocal(8);
+  await stage.sim.sleep(1_000);
+  node.machine.powerLoss("none");
+  node.machine.disk.fault({ full: false });
+  node.start();
+  await stage.until("it is ready", () => node.isReady);
+  expect(stage.replica(2).log.resumePoint(8).epochs).toEqual([{ epoch: 0, start: 0 }]);
+});
+
 test("a claim stops a sweep that is already running", async () => {
   const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [1]);
   await stage.write(100);

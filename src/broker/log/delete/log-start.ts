@@ -6,9 +6,8 @@
  * never starts below its oldest segment.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import { isCrowded } from "../../../platform/world/disk.js";
 import { expiryOf } from "../../../platform/world/expiry-clocks.js";
-import { FULL_RETRY_MS, retryWhileExhausted, unlessExhausted } from "../../../platform/world/full-disk.js";
+import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
@@ -41,6 +40,7 @@ export class LogStart {
 
   /**
    * Durably advances the log start offset. If the disk stays full, it resolves early and `durableStart` follows later.
+   * A tiered log may then advance less far.
    */
   async raise(to: number): Promise<void> {
     if (to <= this.state.start) return;
@@ -50,23 +50,25 @@ export class LogStart {
         `the log start offset cannot exceed the log end offset ${this.state.end}`,
         to,
       );
-    // The records remain readable in the bucket, but recovery can no longer find their leader epochs and producers.
-    const isInTier = to > (this.state.tiered?.start ?? Infinity);
-    const saveEpochs = () => unlessExhausted(() => this.files.saveEpochs(this.state));
-    const hasEpochs = !isInTier || (await saveEpochs());
-    if (isInTier) await unlessExhausted(() => this.#persistSnapshot(to));
-    if ((await unlessExhausted(() => this.#raise(to))) && hasEpochs) return;
+    const start = to > (this.state.tiered?.start ?? Infinity) ? await this.#saveStateBelow(to) : to;
+    if (start <= this.state.start || (await unlessExhausted(() => this.#raise(start)))) return;
     this.dropSegments();
     await this.removeDropped();
     await this.#saveAgain();
-    if (!hasEpochs) await saveEpochs();
   }
 
-  /** Waits for file descriptors, but not for disk space, which only the deletion may free. */
-  #persistSnapshot(at: number): Promise<void> {
+  /**
+   * Deleted records remain readable in the bucket, but recovery can no longer find their leader epochs and producers.
+   * @returns how far local records may be deleted, which is below `to` if that state cannot be written
+   */
+  async #saveStateBelow(to: number): Promise<number> {
     const { services, state, files } = this;
-    const persist = () => persistSnapshot(state, files, at);
-    return retryWhileExhausted(services.world.clock, persist, (fault) => isCrowded(fault) && !state.closed);
+    const hasEpochs = await unlessExhausted(() => files.saveEpochs(state));
+    // The epoch checkpoint always covers the batches below the recovery point.
+    const covered = hasEpochs ? to : (services.checkpoints.recoveryPoint(state.key) ?? 0);
+    const start = covered >= to ? to : (state.segments.findLast(({ base }) => base <= covered)?.base ?? 0);
+    const isSaved = start > state.start && (await unlessExhausted(() => persistSnapshot(state, files, start)));
+    return Math.max(isSaved ? start : 0, Math.min(to, state.tiered?.start ?? to));
   }
 
   async #saveAgain(): Promise<void> {
