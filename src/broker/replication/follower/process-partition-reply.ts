@@ -2,6 +2,7 @@
  * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates,
  * quarantines corrupt batches, or resets the log.
  */
+import { hasRecords } from "../../../controller/metadata/tier-table.js";
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/branded-id-types.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { baseOffsetAt, isIntact, lastOffsetAt, splitBatches } from "../../../protocol/records/batch.js";
@@ -48,7 +49,9 @@ export function processPartitionReply(
       );
       return replica.exclusively(() => log.resetTo(toOffset(step.start)));
     case "restart-at-tier": {
-      const point = replica.tier === null || reply.records === null ? null : decodeResumePoint(reply.records);
+      // Until its metadata shows the first upload, this replica would report the skipped records as deleted.
+      const knowsUpload = replica.tier !== null && hasRecords(replica.tier.row);
+      const point = !knowsUpload || reply.records === null ? null : decodeResumePoint(reply.records);
       if (point === null) return "delay";
       world.logger.info({ ...where, to: point.offset }, "log restarts after the records that are in tiered storage");
       return replica.exclusively(() => log.restartAt(point));
