@@ -127,11 +127,17 @@ export const servedElsewhere: Invariant = {
           return false;
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
+    const isCoordinatorLimited = () =>
+      run.cluster.nodes.some(({ current }) => {
+        const share = current?.broker?.services.world.memoryBudget.shares.transactions;
+        return share?.fixedBytes != null && share.rejections > 0;
+      });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
     const lacksOnlyCoordinator = ({ topicId, topic, partition }: PartitionBatches) => {
       const { image } = metadata;
       const own = image.topicById(topicId)?.partition(partition) ?? null;
       if (own === null || own.isr.length < minIsrOf(run.cluster, image, topic, own)) return false;
+      if (isCoordinatorLimited()) return true;
       return [...partitionsOf(image)].some(([state, name]) => {
         const log = name === TRANSACTIONS_TOPIC ? logs.partitions.get(`${state.topicId}/${state.index}`) : undefined;
         return log !== undefined && ableOf(log, state).length < minIsrOf(run.cluster, image, name, state);
