@@ -1,5 +1,6 @@
 /** Tiered topics under faults of the bucket, the disks and the leaders. */
 import { expect, test, vi } from "vitest";
+import { withoutProducers } from "../../../src/broker/log/resume-point.js";
 import { readSmallFile, writeSmallFile } from "../../../src/broker/log/files/small-files.js";
 import { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { unlinkDurably } from "../../../src/platform/world/atomic-file.js";
@@ -194,6 +195,23 @@ test("a new follower does not start at a producer snapshot that its leader has l
   await stage.moveTo(2);
   await stage.moveTo(3);
   expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+});
+
+test("a follower whose restart was interrupted fetches all records if its leader has lost the snapshot", async () => {
+  const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1, 2]);
+  await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  await stage.write(4);
+  await stage.until("the segment is uploaded", () => stage.row.end === 4);
+  stage.cluster.node(1).machine.disk.tree.unlink("/data/t-0/00000000000000000004.snapshot");
+  const follower = stage.replica(2);
+  await follower.exclusively(async () => {
+    await follower.log.restartAt(withoutProducers(4));
+    stage.down(2);
+  });
+  await stage.inSync(1);
+  stage.cluster.node(2).start();
+  await stage.inSync(2);
+  expect(stage.replica(2).log.hasProducer(7n)).toBe(true);
 });
 
 test("a producer snapshot that a restart has left unsynced is synced before its records leave", async () => {

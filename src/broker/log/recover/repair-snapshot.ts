@@ -17,7 +17,8 @@ export async function repairSnapshot(state: LogState, files: DerivedFiles, offse
   const { directory, snapshots } = files;
   const index = segmentOf(segments, offset);
   const upTo = segments[index]?.base;
-  if (upTo === undefined || segments[index - 1]?.indexed !== true || state.corruptRanges.length > 0) return;
+  if (upTo === undefined || segments[index - 1]?.indexed !== true) return;
+  if (state.corruptRanges.some(({ base }) => base < upTo)) return;
   const nowMs = services.world.clock.wallMs();
   if ((await loadSnapshot(services, directory, [upTo], nowMs)) !== null) return;
   const { producerExpirationMs } = settings;

@@ -191,7 +191,9 @@ export class Reader {
       replica.tier === null || options.replica === null ? null : restartOffset(replica, item, options.replica.id);
     const restarted = restart === null ? null : this.#restart(replica, restart, limits.left);
     if (restarted !== null) return restarted;
-    if (from < log.visibleStart) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+    // An interrupted restart leaves a follower empty and without producer state. The error resets it to the log start.
+    if (from < log.visibleStart || (restart !== null && from > log.visibleStart))
+      return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const diverging = this.#divergence(replica, item);
     // OFFSET_OUT_OF_RANGE makes a consumer reset its position. If this broker is a stale leader, its log may merely
     // lack records that the consumer has read, so the consumer must look up the leader unless leadership is confirmed.
