@@ -7,6 +7,11 @@ export interface TierProblem {
   readonly lostEnd?: number;
 }
 
+/** The local log prevents the upload. Without a message, it has merely changed, and the next attempt may succeed. */
+export class UploadStopped extends Error {
+  override readonly name = "UploadStopped";
+}
+
 /** Consecutive failures without a success between them, in monotonic time. */
 export interface FailureStreak {
   readonly firstMs: number;

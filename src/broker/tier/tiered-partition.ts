@@ -32,8 +32,8 @@ import {
   tierRules,
 } from "./segment-rules.js";
 import { findExpired } from "./total-retention.js";
-import { bucketIsAhead, Upload, type UploadParts, UploadStopped } from "./uploader.js";
-import { extendStreak, type FailureStreak, isPersistent, type TierProblem } from "./tier-problems.js";
+import { bucketIsAhead, Upload, type UploadParts } from "./uploader.js";
+import { extendStreak, type FailureStreak, isPersistent, type TierProblem, UploadStopped } from "./tier-problems.js";
 
 const COMMIT_ATTEMPT_MS = 5_000;
 const RETRY = { firstMs: 250, maxMs: 15_000 };

@@ -4,7 +4,7 @@ import { offset } from "../../platform/base/branded-id-types.js";
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { MemoryPool } from "../../platform/world/memory-backpressure-pool.js";
 import type { ReadRecords } from "../log/read/read-records.js";
-import { encodeResumePoint } from "../log/resume-point.js";
+import { encodeResumePoint, hasProducerState } from "../log/resume-point.js";
 import { divergesFrom } from "../replication/leader/align-with-tier.js";
 import { isCorruption, onCorruption, readIntact } from "../replication/leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
@@ -19,17 +19,14 @@ import {
   spanOf,
   type TopicDescription,
 } from "./object-formats.js";
+import { matchesLocalLog } from "./restore/compare-histories.js";
 import { unlessLost } from "./restore/search-bucket.js";
 import type { LocalSegment } from "./segment-rules.js";
+import { UploadStopped } from "./tier-problems.js";
 import { verifyLocation } from "./verify-location.js";
 
 /** A manifest with this many segments moves them to a page. */
 const PAGE_SEGMENTS = 128;
-
-/** The local log prevents the upload. Without a message, it has merely changed, and the next attempt may succeed. */
-export class UploadStopped extends Error {
-  override readonly name = "UploadStopped";
-}
 
 export const bucketIsAhead = (): UploadStopped =>
   new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');
@@ -97,9 +94,7 @@ export class Upload {
     if (!this.isLeading()) throw new UploadStopped();
     const isExtended = end > old.end && end > start;
     const lastEpoch = isExtended ? replica.log.epochAt(offset(end - 1)) : old.lastEpoch;
-    const state = isExtended
-      ? writer.document("state", encodeResumePoint(replica.log.resumePoint(end)))
-      : previous?.state;
+    const state = isExtended ? writer.document("state", this.#stateAt(end)) : previous?.state;
     await writer.verify();
     const first = await remote.segments(list, ({ next }) => next > start).next();
     const id = writer.newId();
@@ -121,6 +116,15 @@ export class Upload {
     return await remote.read(id, "manifest");
   }
 
+  /** A full disk cannot rebuild a lost snapshot, and would stay full if the upload waited for that. */
+  #stateAt(end: number): Uint8Array {
+    const { log } = this.source.replica;
+    const point = log.resumePoint(end);
+    if (!hasProducerState(point))
+      this.source.remote.bucket.world.logger.warn({ log: log.key, end }, "uploading without a producer snapshot");
+    return encodeResumePoint(point);
+  }
+
   /**
    * The local log starts above the row's end. Either a quorum recovery has rolled the row back, and a later manifest
    * has the records, or they expired on this replica before tiering was enabled.
@@ -135,7 +139,11 @@ export class Upload {
       if (!hasRecords(this.#row)) return null;
       throw missingOffsets(`${gap.from} to ${gap.to - 1}`, gap.to);
     }
-    if (later.row.end > log.end || divergesFrom(log, later.row)) throw bucketIsAhead();
+    if (later.row.end > log.end) throw bucketIsAhead();
+    if (!(await matchesLocalLog(this.parts, remote, replica, later)))
+      throw new UploadStopped(
+        `the bucket has other records than the leader: run "kontiki tier restore --dry-run". To keep only the leader's, delete the records below offset ${gap.to}`,
+      );
     if (await this.#referencesGarbage(later))
       throw new UploadStopped(
         `the leader lacks offsets ${gap.from} to ${gap.to - 1}, and their objects may be deleted: move the leadership to another replica, or run "kontiki tier restore --dry-run"`,

@@ -52,21 +52,29 @@ test("a later manifest is not adopted if some of its objects are already garbage
   expect(await stage.read()).toEqual(range(0, 9));
 });
 
-test("corrupt downloads of the previous leader's unfinished upload do not suspend deletion", async () => {
+test.each([
+  [".log", "repaired"],
+  [".log", "removed"],
+  [".index", "removed"],
+  [".manifest", "removed"],
+])("a corrupt %s of an unfinished upload is no loss, and stops nothing once it is %s", async (suffix, remedy) => {
   const stage = await TieredStage.make({}, [1, 2]);
   await stage.until("the first manifest is committed", () => stage.row.generation > 0);
   stage.bucket.inject({ outage: "fail", machine: "n1", when: ({ op }) => op === "get" });
   await stage.write(5);
   await stage.until("the next manifest is written", () => stage.keys(".manifest").length === 2);
-  const [key = ""] = stage.keys(".log");
+  const [key = "", unfinished = ""] = [stage.keys(suffix).at(-1), stage.keys(".state")[0]];
   const intact = stage.bucket.objects.get(key) as Uint8Array;
   stage.bucket.objects.set(key, new Uint8Array(intact.length));
   stage.down(1);
   await stage.leads(2);
   await stage.sim.sleep(10_000);
-  expect(stage.services(2).tier.status(stage.replica(2))?.problem).toContain(key);
-  stage.bucket.objects.set(key, intact);
-  await stage.until("the unfinished upload is removed", () => !stage.bucket.objects.has(key));
+  const status = () => stage.services(2).tier.status(stage.replica(2));
+  expect(status()?.problem).toMatch(new RegExp(`${key}.*remove it`));
+  if (remedy === "repaired") stage.bucket.objects.set(key, intact);
+  else stage.bucket.objects.delete(key);
+  await stage.until("the unfinished upload is removed", () => !stage.bucket.objects.has(unfinished));
+  expect(status()).toMatchObject({ lagSegments: 0, lasting: null });
   expect(await stage.read()).toEqual(range(0, 5));
 });
 

@@ -166,6 +166,34 @@ test("a leader adopts later uploads even if the manifest in its recovered metada
   expect(await site.read()).toEqual([...names("a", 5), ...names("b", 4), "c"]);
 });
 
+test("a leader whose log starts above its metadata's uploads does not adopt another history", async () => {
+  const sites = await withHistory();
+  sites.copy("a/node-1/quorum", "stale");
+  const before = await sites.start("a");
+  await before.write(names("b", 2));
+  await eventually(() => sites.ends()).toEqual([6]);
+  await before.stop();
+  sites.copy("a", "snapshot");
+  const lost = await sites.start("a");
+  await lost.write(names("other", 3));
+  await eventually(() => sites.ends()).toEqual([9]);
+  await lost.stop();
+  const offline = await sites.start("snapshot", 1, { "remote.log.storage.url": "" });
+  await offline.write(names("c", 4)); // in the same leader epoch as other0
+  await offline.stop();
+  sites.copy("stale", "snapshot/node-1/quorum");
+  await offline.run(`quorum recover --data ${sites.root}/snapshot/node-1 --yes`);
+
+  const site = await sites.start("snapshot");
+  await sites.claimed(8);
+  expect(await site.run("tier restore", 1)).toContain("has acknowledged other records");
+  await site.run("topics empty orders --partition 0 --before 6 --yes");
+  await sites.claimed(8);
+  await site.run("tier claim --yes --discard");
+  await eventually(() => sites.ends().at(-1)).toBe(10);
+  expect(await site.read()).toEqual(["b1", ...names("c", 4)]);
+});
+
 test("a cluster from volume snapshots adopts later uploads, unless it has acknowledged other records", async () => {
   const sites = await withHistory();
   for (const name of ["written", "unchanged"]) sites.copy("a", name);

@@ -9,9 +9,9 @@ import type { ReplicaManagerParts } from "../../replication/replica-manager-depe
 import type { Replica } from "../../replication/replica.js";
 import { storeError } from "../bucket.js";
 import type { Manifest } from "../object-formats.js";
-import type { RemoteLog } from "../remote-log.js";
+import { RemoteLog } from "../remote-log.js";
 import { headersOf } from "../select-batches.js";
-import { UploadStopped } from "../uploader.js";
+import { UploadStopped } from "../tier-problems.js";
 import { unlessLost } from "./search-bucket.js";
 
 type Parts = Pick<ReplicaManagerParts, "directories">;
@@ -22,16 +22,30 @@ type Parts = Pick<ReplicaManagerParts, "directories">;
  * @throws UploadStopped
  */
 export async function findUnknownUpload(parts: Parts, remote: RemoteLog, leader: Replica, row: TierRow) {
-  const later = await remote.laterManifest(row);
+  const later = await remote.laterManifest(row).catch(explainCorruption);
   if (later === null || !hasRecords(later.row) || later.row.end <= pendingFrom(row)) return null;
   const { end, generation } = later.row;
   if (end > leader.log.end) return generation;
-  const isKnown = await sharesHistory(parts, remote, leader, later).catch((error: unknown) => {
-    if (storeError(error).code === "missing") return true; // the leader epochs match, and no batch is left to compare
-    throw error;
-  });
-  if (isKnown === null) throw new UploadStopped(`the local log cannot be read at offset ${end - 1}`);
+  const isKnown = await matchesLocalLog(parts, remote, leader, later).catch((error: unknown) =>
+    // The leader epochs match, and no batch is left to compare.
+    storeError(error).code === "missing" ? true : explainCorruption(error),
+  );
   return isKnown ? null : generation;
+}
+
+function explainCorruption(error: unknown): never {
+  const { code, message } = storeError(error);
+  if (code !== "corrupt") throw error;
+  throw new UploadStopped(
+    `${message}. This cluster does not use that object: remove it, unless you have restored volume snapshots or recovered the quorum`,
+  );
+}
+
+/** Like `sharesHistory`. @throws UploadStopped if the local batch cannot be read */
+export async function matchesLocalLog(parts: Parts, remote: RemoteLog, leader: Replica, later: Manifest) {
+  const matches = await sharesHistory(parts, remote, leader, later);
+  if (matches === null) throw new UploadStopped(`the local log cannot be read at offset ${later.row.end - 1}`);
+  return matches;
 }
 
 /**
@@ -53,7 +67,9 @@ export async function sharesHistory(parts: Parts, remote: RemoteLog, leader: Rep
   const own = isLocal
     ? await localBatch(remote.bucket.world, parts, leader, at)
     : await unlessLost(uploadedBatch(remote, row, at));
-  return own === null ? !isLocal || null : own === (await uploadedBatch(remote, stored.row, at));
+  if (own === null) return !isLocal || null;
+  // The partition does not depend on these objects, so their loss must not be recorded in `remote`.
+  return own === (await uploadedBatch(new RemoteLog(remote.bucket, remote.prefix, leader.partition), stored.row, at));
 }
 
 function fingerprint(batches: Uint8Array, at: number): string | null {
