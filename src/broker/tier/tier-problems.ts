@@ -7,7 +7,7 @@ export interface TierProblem {
   readonly lostEnd?: number;
 }
 
-/** The local log prevents the upload. Without a message, it has merely changed, and the next attempt may succeed. */
+/** The upload cannot continue. Without a message, the log has merely changed, and the next attempt may succeed. */
 export class UploadStopped extends Error {
   override readonly name = "UploadStopped";
 }
