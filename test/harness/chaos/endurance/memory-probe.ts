@@ -33,13 +33,34 @@ interface ThreadReading {
 }
 
 const INTERVAL_MS = 60_000;
-/** Time for the workers to collect, and for V8 to free buffers in the background. */
+/** Time for V8 to free buffers in the background. */
 const SETTLE_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 const ROUNDS_PER_PROFILE = 10;
 
 const directory = folderInside() ?? ".";
 const channel = new BroadcastChannel("memory-probe");
 const session = new Session();
+/** The running workers that this thread has started. */
+const workers = new Set<number>();
+/** The readings of the current round, by thread. */
+const responses = new Map<number, ThreadReading>();
+
+/** A reading that lacks a thread would hide a leak. A worker that is just starting can miss the request. */
+async function workersRespond(): Promise<boolean> {
+  const asked = [...workers];
+  const deadlineMs = performance.now() + RESPONSE_TIMEOUT_MS;
+  while (asked.some((id) => workers.has(id) && !responses.has(id))) {
+    if (performance.now() > deadlineMs) return false;
+    await sleep(50);
+  }
+  return true;
+}
+
+async function respond(round: number): Promise<void> {
+  responses.clear();
+  if (await workersRespond()) channel.postMessage(await readThread(round));
+}
 
 async function readThread(round: number): Promise<ThreadReading> {
   await session.post("HeapProfiler.collectGarbage");
@@ -65,11 +86,11 @@ async function readProcessForever(): Promise<never> {
   if (libc === null) throw new Error("the memory probe requires glibc 2.33 or later");
   for (let round = 1; ; round++) {
     await sleep(INTERVAL_MS - SETTLE_MS, null, { ref: false });
-    const threads: ThreadReading[] = [];
-    channel.onmessage = (event) => void threads.push((event as { data: ThreadReading }).data);
+    responses.clear();
     channel.postMessage(round);
+    if (!(await workersRespond())) continue;
     await sleep(SETTLE_MS);
-    threads.push(await readThread(round));
+    const threads = [...responses.values(), await readThread(round)];
     libc.trim(0);
     const { uordblks, hblkhd, fordblks } = libc.info() as Record<"uordblks" | "hblkhd" | "fordblks", number>;
     const resident = Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1]) * 1_024;
@@ -82,9 +103,14 @@ async function readProcessForever(): Promise<never> {
 session.connect();
 void session.post("HeapProfiler.startSampling", { samplingInterval: 65_536 });
 if (isMainThread) void readProcessForever();
-else
-  channel.onmessage = (event) => {
-    const { data } = event as { data: number | ThreadReading };
-    if (typeof data === "number") void readThread(data).then((reading) => channel.postMessage(reading));
-  };
+process.on("worker", (worker) => {
+  const id = worker.threadId;
+  workers.add(id);
+  worker.once("exit", () => workers.delete(id));
+});
+channel.onmessage = (event) => {
+  const { data } = event as { data: number | ThreadReading };
+  if (typeof data === "number") void respond(data);
+  else responses.set(data.threadId, data);
+};
 channel.unref();
