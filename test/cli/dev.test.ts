@@ -81,14 +81,35 @@ test("folders left by a start that was interrupted before the cluster was formed
 
 test("a folder of another number of nodes, or of several clusters", async () => {
   const [port = 0] = await freePorts(1);
-  for (const node of [1, 2]) belongs(node, "a");
+  belongs(1, "a");
   await expect(runDev({ nodes: 3, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
-    "belongs to a cluster of 2 nodes: start it with --nodes 2",
+    "belongs to a cluster of 1 node: start it with --nodes 1",
   );
+  belongs(2, "a");
   belongs(3, "b");
   await expect(runDev({ nodes: 3, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
     "holds nodes of different clusters, a and b: choose another directory with --data",
   );
+});
+
+test.each([
+  { present: [1, 3], nodes: 3, error: "lacks node-2: restore that directory, create it empty" },
+  { present: [1, 2], nodes: 3, error: "lacks node-3: restore that directory, create it empty" },
+  { present: [3], nodes: 1, error: "lacks node-1 and node-2: restore those directories, or choose" },
+  { present: [1, 4, 5], nodes: 3, error: "lacks node-2 and node-3: restore those directories, or choose" },
+])("the directories of nodes $present are not taken for a whole cluster", async ({ present, nodes, error }) => {
+  const [port = 0] = await freePorts(1);
+  const directory = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
+  for (const node of present) {
+    mkdirSync(join(directory, `node-${node}`));
+    writeFileSync(join(directory, `node-${node}`, "meta.properties"), `version=1\ncluster.id=a\nnode.id=${node}\n`);
+  }
+  try {
+    const options = { nodes, port, data: directory, ephemeral: false, coordination: "raft" } as const;
+    await expect(runDev(options)).rejects.toThrow(error);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 });
 
 test("a folder whose cluster still runs, though one of its nodes has been killed", async () => {

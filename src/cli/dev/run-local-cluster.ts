@@ -206,10 +206,7 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
     ),
   );
   const isFounded = clusters.size > 0; // an interrupted first start can leave empty directories for some nodes
-  if (isFounded && present.length !== nodes)
-    throw new UserError(
-      `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another directory with --data`,
-    );
+  if (isFounded) checkNodeCount(given, present, nodes);
   if (clusters.size > 1)
     throw new UserError(
       `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another directory with --data`,
@@ -232,6 +229,24 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
   if (isElsewhere && zookeeper === undefined)
     throw new UserError(
       `${given} belongs to a cluster that uses an external ZooKeeper: specify its address with --zookeeper, or choose another directory with --data`,
+    );
+}
+
+/** @param present the names of the nodes' directories. @throws UserError */
+function checkNodeCount(data: string, present: readonly string[], nodes: number): void {
+  const all = ["node-1", "node-2", "node-3", "node-4", "node-5"];
+  const highest = all.findLastIndex((name) => present.includes(name)) + 1;
+  const size = highest % 2 === 0 ? highest + 1 : highest;
+  const missing = all.slice(0, size).filter((name) => !present.includes(name));
+  if (missing.length > 0) {
+    const replace = missing.length === 1 && size > 1 ? ", create it empty to refill it from the other replicas" : "";
+    throw new UserError(
+      `${data} lacks ${missing.join(" and ")}: restore ${missing.length === 1 ? "that directory" : "those directories"}${replace}, or choose another directory with --data`,
+    );
+  }
+  if (size !== nodes)
+    throw new UserError(
+      `${data} belongs to a cluster of ${counted(size, "node")}: start it with --nodes ${size}, or choose another directory with --data`,
     );
 }
 
