@@ -90,7 +90,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
 
 test("npm test comes first, all is counted, the twenty slowest files are named, and the reports are kept", () => {
   const { status, stdout, last, calls, kept } = run();
-  expect([status, last]).toEqual([0, "35 passed, 0 failed, 0 skipped"]);
+  expect([status, last]).toEqual([0, "34 passed, 0 failed, 0 skipped"]);
   expect(calls.slice(0, 3).map((call) => call.split(" ", 2).join(" "))).toEqual(["npm ci", "npm run", "npm test"]);
   const slowest = stdout.match(/^ +\d+ s {2}test\/.*$/gm);
   expect([slowest?.length, slowest?.[0]?.trim()]).toEqual([20, "99 s  test/long.e2e.test.ts"]);
@@ -100,7 +100,7 @@ test("npm test comes first, all is counted, the twenty slowest files are named, 
 test("a test that fails is named at the end", () => {
   const node = `${NODE}; case "$*" in *project=slow*) exit 1;; esac`;
   const { status, stdout, last } = run({ "bin/node": node }, testFile("a.slow.test.ts", 1, "failed"));
-  expect([status, last]).toEqual([1, "35 passed, 1 failed, 0 skipped"]);
+  expect([status, last]).toEqual([1, "34 passed, 1 failed, 0 skipped"]);
   expect(stdout).toContain("steps that failed: slow-tests\nFAILED test/a.slow.test.ts: a test\nexpected 1 to be 2\n");
 });
 
@@ -109,16 +109,16 @@ test.each([
   ["is killed", "kill -9 $$"],
 ])("a step in the background that %s fails the run", (_, script) => {
   const { status, stdout, last } = run({ "test/harness/released/run.sh": script });
-  expect([status, last]).toEqual([1, "33 passed, 1 failed, 0 skipped"]);
+  expect([status, last]).toEqual([1, "32 passed, 1 failed, 0 skipped"]);
   expect(stdout).toContain("steps that failed: released-data, released-upgrades\n");
 });
 
 test("a listed test may be skipped, but no more often than listed, and no other", () => {
   const listed = testFile("e2e/clients.e2e.test.ts", 1, "skipped", "by zookeeper a consumer killed with kill -9");
-  expect(run({}, listed)).toMatchObject({ status: 0, last: "35 passed, 0 failed, 1 skipped" });
+  expect(run({}, listed)).toMatchObject({ status: 0, last: "34 passed, 0 failed, 1 skipped" });
   for (const another of [listed, testFile("e2e/clients.e2e.test.ts", 1, "skipped")]) {
     const { status, stdout, last } = run({}, listed, another);
-    expect([status, last]).toEqual([1, "35 passed, 1 failed, 2 skipped"]);
+    expect([status, last]).toEqual([1, "34 passed, 1 failed, 2 skipped"]);
     expect(stdout).toContain("FAILED: skipped, and not listed in .ci/checks/skips.mjs: test/e2e/clients.e2e.test.ts: ");
   }
 });
@@ -152,7 +152,7 @@ test("--full runs every step without a filter, and so all that the gate leaves o
   const missing = (reports: readonly unknown[]) => steps.filter((step) => !reports.includes(`${step}.step`));
   expect([missing(kept), missing(run().kept)]).toEqual([
     [],
-    ["simulator-seeds", "site", "bench", "image", "kubernetes"],
+    ["test-runners", "simulator-seeds", "site", "bench", "image", "kubernetes"],
   ]);
 });
 
