@@ -15,6 +15,7 @@ const ADDRESS_BYTES = 108;
 
 /** Node 20 pads an abstract socket name with zeros and Node 24 does not, so only a padded name is the same in both. */
 export function abstractAddress(name: string): string {
+  if ("bun" in process.versions) return `\0${name}`; // Bun rejects a padded name with EINVAL
   return `\0${name}${"\0".repeat(Math.max(0, ADDRESS_BYTES - 1 - Buffer.byteLength(name)))}`;
 }
 
