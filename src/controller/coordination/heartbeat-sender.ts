@@ -122,7 +122,9 @@ export class HeartbeatSender {
     if (session.call() !== call) return this.send();
     if (response?.kind === "heartbeat") {
       membership.onHeartbeat(response, sentMs);
-      this.hasNews = response.fenced || said.hanging;
+      // The handover of an unreachable leader takes three heartbeats: to report, to relay, and to check the successor.
+      const isHandoverDue = response.reports?.some(({ unreachable }) => unreachable.length > 0) === true;
+      this.hasNews = response.fenced || said.hanging || isHandoverDue;
       this.isYielding = said.hanging || this.#disk.hangs();
       if (session.isRegistered()) session.enter(said.stopping ? "stopping" : response.fenced ? "fenced" : "active");
       shutdown.hear(said, response);
