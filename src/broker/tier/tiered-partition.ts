@@ -73,6 +73,8 @@ export class TieredPartition implements BlockSource {
   #isManifestLost = false;
   /** The last leader epoch in which this replica searched for unknown uploads, and the generation that it found. */
   #searched: { readonly epoch: number; readonly unknown: number | null } | null = null;
+  /** The wall time of the last periodic check. */
+  #periodicMs = -Infinity;
   #closed = false;
 
   constructor(
@@ -136,6 +138,11 @@ export class TieredPartition implements BlockSource {
     else this.#start("reread", () => this.remote.lost.reread(this.row));
     if (this.#verifiedEnd < row.end) this.#start("verify", () => this.#verify());
     if (this.#localStart > replica.log.start || this.#mustRoll) this.#start("trim", () => this.#trim());
+  }
+
+  checkPeriodically(): void {
+    this.#periodicMs = this.world.clock.wallMs();
+    this.parts.recheck(this);
   }
 
   checkRetention(): void {
@@ -316,7 +323,9 @@ export class TieredPartition implements BlockSource {
   get #mustRoll(): boolean {
     const { segments, start, space } = this.replica.log;
     const active = segments.at(-1) as LocalSegment;
-    return space.level !== "none" && mustRoll(active, this.#settings, start, this.world.clock.wallMs());
+    // Checking the age after each append would give every batch its own segment if local.retention.ms is short.
+    const atMs = Math.min(this.#periodicMs, this.world.clock.wallMs());
+    return space.level !== "none" && mustRoll(active, this.#settings, start, atMs);
   }
 
   async #trim(): Promise<void> {

@@ -92,7 +92,7 @@ export class TieredStorage implements Tier {
       () => this.#roll(),
     );
     const intervalMs = () => parts.settings.number("remote.log.manager.task.interval.ms");
-    const checkAll = () => Promise.resolve(this.#partitions.forEach(({ partition }) => this.#recheck(partition)));
+    const checkAll = () => Promise.resolve(this.#partitions.forEach(({ partition }) => partition.checkPeriodically()));
     this.#checkAll = new DeferredTask(
       world,
       "checking tiered partitions",

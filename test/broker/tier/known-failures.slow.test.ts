@@ -157,6 +157,17 @@ test("neither future timestamps (KAFKA-20609) nor a move between disks (KAFKA-16
   expect(await stage.read()).toEqual(range(0, 18));
 });
 
+test("a short local retention rolls a segment per task interval, not per batch", async () => {
+  const stage = await TieredStage.make({ "local.retention.bytes": "-2", "local.retention.ms": "1" });
+  for (let i = 0; i < 20; i++) {
+    await stage.write(1, { bytes: 10 });
+    await stage.sim.sleep(250);
+  }
+  await stage.until("the disk is empty", () => stage.replica().log.bytes === 0);
+  expect(stage.keys(".log").length).toBeLessThanOrEqual(7);
+  expect(await stage.read()).toEqual(range(0, 20));
+});
+
 test("objects that arrive after a topic's deletion are removed (automq#806), and other objects are not", async () => {
   const stage = await TieredStage.make();
   await stage.write(9);
