@@ -10,6 +10,7 @@ async function withHistory() {
   await site.create();
   await site.write(names("a", 5));
   await eventually(() => sites.ends()).toEqual([4]);
+  await site.committed(4);
   await site.stop();
   return sites;
 }
@@ -143,6 +144,7 @@ test("later uploads are kept until they are discarded, even if other records hav
   expect(await site.run("tier claim --yes", 1)).toMatch(/orders-0.*--discard/);
   await site.run("tier claim --yes --discard");
   await eventually(() => sites.ends().at(-1)).toBe(10);
+  await site.committed(10);
   await site.stop();
 
   const restarted = await sites.start("snapshot");
@@ -188,6 +190,8 @@ test("a leader whose log starts above its metadata's uploads does not adopt anot
   await sites.claimed(8);
   expect(await site.run("tier restore", 1)).toContain("has acknowledged other records");
   await site.run("topics empty orders --partition 0 --before 6 --yes");
+  // The leader finds the other records when it retries its upload, and adds its own claim.
+  await eventually(() => sites.keys(/claims\/0{16}$/)).toHaveLength(1);
   await sites.claimed(8);
   await site.run("tier claim --yes --discard");
   await eventually(() => sites.ends().at(-1)).toBe(10);

@@ -107,6 +107,11 @@ export class Site {
     await send(await this.producer(), values);
   }
 
+  /** A manifest is in the bucket before it is committed. The local log start advances only afterwards. */
+  async committed(end: number): Promise<void> {
+    await eventually(() => this.run("explain partition orders 0")).toContain(`the local log starts at offset ${end}`);
+  }
+
   async read(topic = "orders"): Promise<string[]> {
     return (
       (
