@@ -26,8 +26,9 @@ export async function playSoak(players, report, { salt, minutes, seeds, mutants,
     () => console.log(`  ${tally.seeds} plans, ${failed.length} violations`),
     PROGRESS_EVERY_MS,
   );
+  const counted = () => (only === undefined || only === "full" ? tally.counting : drawn[only]);
   const playSeeds = async () => {
-    while (performance.now() < endMs && tally.counting < seeds && drawn.full < 2 * seeds + 10) {
+    while (performance.now() < endMs && counted() < seeds && drawn.full < 2 * seeds + 10) {
       const kind = only ?? (drawn.narrow < NARROW_PER_FULL * drawn.full ? "narrow" : "full");
       const job = draw(kind, `${salt}-`, ++drawn[kind]);
       const played = await players.play(job);
@@ -41,8 +42,8 @@ export async function playSoak(players, report, { salt, minutes, seeds, mutants,
   await Promise.all(Array.from({ length: players.count }, playSeeds));
   clearInterval(progress);
   await Promise.all(failed.map((one) => minimize(players, one, keep, shrinkSeconds * 1000)));
-  if (seeds < Infinity && tally.counting < seeds)
-    report.failures.push(`only ${tally.counting} of ${seeds} full plans count`);
+  if (seeds < Infinity && counted() < seeds)
+    report.failures.push(`only ${counted()} of ${seeds} ${only ?? "full"} plans count`);
   if (tally.counting >= COVERING_SEEDS)
     report.failures.push(...tally.lacks({ seeds: 0, kinds: KINDS, points: POINTS }).slice(tally.violations.length));
   await checkDeterminism(players, report, [draw(only ?? "full", `${salt}-`, 1)]);
