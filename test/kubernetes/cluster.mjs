@@ -125,7 +125,9 @@ export class Cluster {
 
 /** A Secret of this content, new or in the place of the one that is there. */
 export async function secret(name, data) {
-  await apply({ apiVersion: "v1", kind: "Secret", metadata: { name }, stringData: data });
+  // With stringData, the keys of an earlier scenario's Secret would remain.
+  const encoded = Object.entries(data).map(([key, value]) => [key, Buffer.from(value).toString("base64")]);
+  await apply({ apiVersion: "v1", kind: "Secret", metadata: { name }, data: Object.fromEntries(encoded) });
 }
 
 export const apply = (object) => kubectl(["apply", "-f", "-"], { input: JSON.stringify(object) });
