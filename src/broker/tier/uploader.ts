@@ -32,9 +32,9 @@ export const bucketIsAhead = (): UploadStopped =>
   new UploadStopped('the bucket has newer records than this cluster: run "kontiki tier restore --dry-run"');
 
 /** Another replica may still have the records, so they are never skipped. */
-const missingOffsets = (which: string, to: number) =>
+const missingOffsets = ({ from, to }: { readonly from: number; readonly to: number }) =>
   new UploadStopped(
-    `offsets ${which} are neither in the bucket nor on the leader: move the leadership to another replica, or delete the records below offset ${to}`,
+    `offsets ${from} to ${to - 1} are neither in the bucket nor on the leader: move the leadership to another replica, or delete the records below offset ${to}`,
   );
 
 export interface UploadParts extends Pick<ReplicaManagerParts, "coordination" | "directories"> {
@@ -137,7 +137,7 @@ export class Upload {
     const later = await remote.laterManifest(this.#row);
     if (later === null || !hasRecords(later.row) || later.row.end <= gap.from) {
       if (!hasRecords(this.#row)) return null;
-      throw missingOffsets(`${gap.from} to ${gap.to - 1}`, gap.to);
+      throw missingOffsets(gap);
     }
     if (later.row.end > log.end) throw bucketIsAhead();
     if (!(await matchesLocalLog(this.parts, remote, replica, later)))
@@ -196,14 +196,7 @@ export class Upload {
     });
     if (read === "CORRUPT_MESSAGE") throw new UploadStopped(`the local log is corrupt at offset ${from}`);
     if (read === null || typeof read === "string") throw new UploadStopped();
-    const bytes = bytesTotal(read.parts);
-    // A gap that compaction has not left is a lost segment file. After its upload, followers would delete their copies.
-    const hasFollowers = replica.role.name !== "leader" || replica.role.view.followers.size > 0;
-    if (bytes === 0 && upTo > log.compactedTo && hasFollowers) {
-      read.release();
-      throw missingOffsets(`just below ${upTo}`, upTo);
-    }
-    await this.parts.throttleUpload(bytes);
+    await this.parts.throttleUpload(bytesTotal(read.parts));
     return read;
   };
 }

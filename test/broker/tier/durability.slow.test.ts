@@ -5,7 +5,7 @@ import { readSmallFile, writeSmallFile } from "../../../src/broker/log/files/sma
 import { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { unlinkDurably } from "../../../src/platform/world/atomic-file.js";
 import type { Incarnation } from "../../../src/testing/simulator/cluster/node.js";
-import { DELAY_MS, range, TIERED, TieredStage } from "./tiered-stage.js";
+import { DELAY_MS, range, T0, TIERED, TieredStage } from "./tiered-stage.js";
 
 test.each([".log", ".index"])(
   "a corrupt %s object is not served, and deleting its records ends the error",
@@ -169,6 +169,30 @@ test("a leader that lacks offsets after the bucket's end does not skip them", as
   await stage.moveTo(2);
   await stage.offloaded();
   expect(await stage.read()).toEqual(range(0, 13));
+});
+
+test("a leader that has lost a segment file neither uploads the gap nor skips it in a search by time", async () => {
+  const stage = await TieredStage.make({ "remote.log.copy.disable": "true", "local.retention.bytes": "-2" });
+  const timestamp = stage.wallMs;
+  for (const i of range(0, 4)) await stage.write(4, { timestamp: timestamp + i });
+  const loseSegment = async () => {
+    await stage.stop();
+    stage.cluster.node(1).machine.disk.tree.unlink("/data/t-0/00000000000000000004.log");
+    await stage.start();
+    await stage.inSync(3);
+    await stage.services(1).coordination.admin({ kind: "elect-leaders", type: "preferred", partitions: [T0] }, 5_000);
+    await stage.leads(1);
+  };
+  await loseSegment();
+  expect(await stage.offsetOf(timestamp + 1)).toBe("KAFKA_STORAGE_ERROR");
+  await stage.until("the replica is repaired", () => stage.replica(1).log.segments.length === 4);
+  await stage.inSync(3);
+  expect(await stage.offsetOf(timestamp + 1)).toBe(4);
+  await loseSegment();
+  await stage.alter({ "remote.log.copy.disable": "false", "local.retention.bytes": "1" });
+  await stage.until("the records are uploaded", () => stage.row.end >= 12);
+  for (const id of [1, 2, 3]) await stage.offloaded(id);
+  expect(await stage.read()).toEqual(range(0, 16));
 });
 
 test.each([1, 2])("a producer snapshot that node %i has lost is rebuilt before its records leave", async (id) => {

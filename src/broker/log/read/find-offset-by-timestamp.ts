@@ -11,6 +11,7 @@ import type { Segment } from "../segment.js";
 import { LogError, type TimestampHit } from "../types.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
 import { scanStart } from "./find-batch.js";
+import { checkSegmentEnd } from "./segment-end.js";
 import type { IndexChecks } from "./corrupt-index-rebuild.js";
 import { StaleSearch, unlessCorrupt, type Search } from "./sync-or-async-search.js";
 import type { TimeEntry } from "./time-index.js";
@@ -19,12 +20,17 @@ import type { TimeEntry } from "./time-index.js";
 export function findTimestamp(checks: IndexChecks, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
   const log = checks.state;
   return searchByTime(log, upTo, async (run, end, slice) => {
-    for (const segment of [...log.segments]) {
+    const segments = [...log.segments];
+    for (const [i, segment] of segments.entries()) {
       if (segment.base >= end) return null;
       if (slice.isOver()) await slice.next();
       if (segment.max === undefined) await checks.loadMax(segment);
       if (maxOf(segment) < Math.max(0, timestampMs)) continue;
       const hit = await findInSegment(checks, run, segment, timestampMs, end);
+      const previous = segments[i - 1];
+      // An earlier match may be in a missing segment.
+      if (hit?.offset === segment.base && previous !== undefined && segment.base > log.start)
+        await run(checkSegmentEnd(log, previous, end));
       if (hit !== null) return hit;
     }
     return null;

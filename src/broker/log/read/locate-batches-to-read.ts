@@ -10,6 +10,7 @@ import type { Segment } from "../segment.js";
 import { EpochCheck } from "./batch-leader-epoch-check.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
 import { findBatchIn, segmentOf, type BatchLocation } from "./find-batch.js";
+import { checkSegmentEnd } from "./segment-end.js";
 import type { Search } from "./sync-or-async-search.js";
 import type { OffsetEntry } from "./paged-index.js";
 
@@ -129,7 +130,10 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
     if (hot) segment.offsets.seekEnd();
     const skipsEmpty = begin < 0 && options.skipsEmpty === true;
     const place = yield* findBatchIn(log, segment, Math.max(next, segment.base), skipsEmpty);
-    if (place === null) continue;
+    if (place === null) {
+      yield* checkSegmentEnd(log, segment, upTo);
+      continue;
+    }
     if (place.base >= upTo) break;
     if (begin < 0) begin = place.base;
     const remainingBytes = options.maxBytes - total;
@@ -140,6 +144,7 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
       end = place.position + place.bytes;
       after = place.last + 1;
     }
+    if (end === segment.written) yield* checkSegmentEnd(log, segment, upTo);
     ranges.push({ file: segment.file, position: place.position, bytes: end - place.position, hot });
     total += end - place.position;
     next = after;

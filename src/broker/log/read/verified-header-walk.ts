@@ -34,6 +34,11 @@ export class VerifiedHeaderWalk {
     this.batch = new HeaderWalk(segment.file);
   }
 
+  /** The end offset of the batches before the current position. */
+  get passed(): number {
+    return this.#from;
+  }
+
   /** Moves to an indexed batch that ends at or before `offset`, or to the first. @returns false without batches */
   *begin(offset = -1): Search<boolean> {
     if (yield* this.beginIndexed(offset)) return true;

@@ -2,6 +2,7 @@
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { LogState } from "../log-state.js";
 import { EpochCheck } from "../read/batch-leader-epoch-check.js";
+import { mustReachNext } from "../read/segment-end.js";
 import type { Segment } from "../segment.js";
 import { scanBatches } from "./batch-scan.js";
 import { isPlaceholder } from "./corrupt-range.js";
@@ -27,11 +28,13 @@ export async function scanIntact(
   const isKnown = (header: BatchHeader) =>
     passesKnown && isPlaceholder(header) && log.corruptRanges.some((place) => place.base === header.baseOffset);
   const at = { base, isCorrupt: false };
+  // The segment may be rolled, written or truncated during the scan.
+  const [end, mustBeWhole] = [segment.next, mustReachNext(log, segment)];
   const options = {
     from,
     to: segment.written,
     minOffset: base,
-    following: { base: segment.next, epoch: -1 },
+    following: { base: end, epoch: -1 },
     checksums: true,
     isExempt: isKnown,
     isEpochRight: () => true,
@@ -43,5 +46,6 @@ export async function scanIntact(
     at.base = lastOffset + 1;
     return true;
   });
-  return { position, base: at.base, isCorrupt: at.isCorrupt || (reason !== "end" && reason !== "stopped") };
+  const isSound = reason === "end" ? !mustBeWhole || at.base >= end : reason === "stopped";
+  return { position, base: at.base, isCorrupt: at.isCorrupt || !isSound };
 }

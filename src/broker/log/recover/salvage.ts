@@ -21,6 +21,7 @@ import { swapIn } from "../compact/swap.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
 import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
+import { mustReachNext } from "../read/segment-end.js";
 import type { Segment } from "../segment.js";
 import { classifyBadBatch } from "./torn-tail-or-corruption.js";
 import { wholeBatchAt } from "./batch-scan.js";
@@ -59,7 +60,10 @@ export async function findCorruption(state: LogState, segment: Segment): Promise
     const isKept = whole !== null && !whole.transactional;
     const fitsAsItIs = isKept && whole.baseOffset >= base && whole.lastOffset < next;
     const keptAt = isKept && count === next - base ? base : fitsAsItIs ? whole.baseOffset : null;
-    found.push({ base, next, from: position, to, keptAt });
+    // Records may also be missing after a salvageable last batch.
+    const split = keptAt !== null && next === end && mustReachNext(state, segment) ? keptAt + count : next;
+    found.push({ base, next: split, from: position, to, keptAt });
+    if (split < next) found.push({ base: split, next, from: to, to, keptAt: null });
     at = { position: to, base: next };
   }
   return found;

@@ -68,7 +68,7 @@ export function onCorruption(world: World, replica: Replica, { message, at }: Lo
   // Followers also get here, because compaction reads their logs.
   const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower";
   if (replica.shouldLogCorruption()) {
-    world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has an invalid checksum");
+    world.logger.error({ topic, partition, detail: message, repairs }, "records on disk are corrupt or missing");
     world.events.notePartition(replica, { kind: "damage-found", offset: place, hasOtherCopy: repairs });
   }
   replica.noteCorruption(place);

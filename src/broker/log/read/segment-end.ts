@@ -1,0 +1,32 @@
+/**
+ * Detects records that are missing between two segments, because a file was removed or shortened. Startup does not read
+ * closed segments, and assumes that each one ends where the next one begins. Without this check, consumers would skip
+ * the records, and followers and tiered storage would copy the gap.
+ */
+import type { LogState } from "../log-state.js";
+import type { Segment } from "../segment.js";
+import { LogError } from "../types.js";
+import type { Search } from "./sync-or-async-search.js";
+import { VerifiedHeaderWalk } from "./verified-header-walk.js";
+
+/**
+ * Whether the segment's last batch must end at `segment.next`. Compacted topics are exempt even above the compaction
+ * mark, so that a wrong mark cannot make an internal topic unreadable.
+ */
+export function mustReachNext({ compactedTo, settings }: LogState, segment: Segment): boolean {
+  return segment.sealed && segment.written === segment.bytes && segment.next > compactedTo && !settings.cleanupCompact;
+}
+
+/** @throws LogError "corrupt-batch" if records below `upTo` are missing after the segment's last batch */
+export function* checkSegmentEnd(log: LogState, segment: Segment, upTo: number): Search<void> {
+  if (!mustReachNext(log, segment)) return;
+  const walk = new VerifiedHeaderWalk(log.services.indexes, segment);
+  const last = segment.next - 1;
+  if ((yield* walk.begin(last)) && (yield* walk.seek(last))) return;
+  if (walk.passed < upTo)
+    throw new LogError(
+      "corrupt-batch",
+      `offsets ${walk.passed} to ${last} are missing after ${segment.file.path}`,
+      walk.passed,
+    );
+}
