@@ -1,6 +1,7 @@
 /**
  * A client inside the cluster: an idempotent producer with acks=all that never stops, and at the end the check of its history: every record that was acknowledged is there
  * once, in order. GET /status tells how it goes, POST /finish ends it and answers with the verdict.
+ * POST /moved?name=N&address=A overrides an entry of the pod's hosts file, which Kubernetes cannot change.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -30,11 +31,13 @@ const startedMs = Date.now();
 const told = new Map();
 const note = (what) => told.set(what, (told.get(what) ?? 0) + 1);
 
+/** Addresses by host name, from POST /moved. */
+const moved = new Map();
+
 /** A connection whose answer is late ends, as with Java's client and librdkafka. kafkajs would ask a broker that is lost with its machine for minutes. */
 function socketFactory({ host, port, ssl, onConnect }) {
-  const socket = ssl
-    ? connectTls({ host, port, servername: host, ...ssl }, onConnect)
-    : connect({ host, port }, onConnect);
+  const to = { host: moved.get(host) ?? host, port };
+  const socket = ssl ? connectTls({ ...to, servername: host, ...ssl }, onConnect) : connect(to, onConnect);
   let askedMs = null;
   const write = socket.write.bind(socket);
   socket.write = (...bytes) => {
@@ -213,6 +216,9 @@ async function main() {
 const running = main();
 createServer(async (request, response) => {
   if (request.method === "POST" && request.url === "/mark") for (const lane of lanes) lane.gapMs = lane.gapAtMs = 0; // gaps count from here on
+  const { pathname, searchParams } = new URL(request.url, "http://client");
+  if (request.method === "POST" && pathname === "/moved")
+    moved.set(searchParams.get("name"), searchParams.get("address"));
   if (request.method === "POST" && request.url === "/finish" && !finishing) {
     finishing = true;
     await Promise.all(await running);

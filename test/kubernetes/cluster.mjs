@@ -229,6 +229,12 @@ export class Client {
     return this.#ask("POST", "/mark", 5);
   }
 
+  /** Overrides `hostAliases` for new connections. */
+  async follow(aliases) {
+    for (const { ip, hostnames } of aliases)
+      for (const name of hostnames) await this.#ask("POST", `/moved?name=${name}&address=${ip}`, 5);
+  }
+
   /** Every partition takes records now. */
   flows(forMs = 120_000) {
     return until(
@@ -246,8 +252,10 @@ export class Client {
   async finish() {
     const result = await this.#ask("POST", "/finish", 240);
     await k("delete", "pod", this.name, "--wait=false");
-    if (result.wrong.length > 0) throw new Error(`the history is broken: ${result.wrong.slice(0, 5).join("; ")}`);
-    if (result.failed > 0) throw new Error(`${result.failed} records were given up: ${JSON.stringify(result.told)}`);
+    const errors = JSON.stringify(result.told);
+    if (result.wrong.length > 0)
+      throw new Error(`the history is broken: ${result.wrong.slice(0, 5).join("; ")}\nclient errors: ${errors}`);
+    if (result.failed > 0) throw new Error(`${result.failed} records were given up: ${errors}`);
     return result;
   }
 }

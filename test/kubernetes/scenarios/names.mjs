@@ -69,7 +69,8 @@ export const NAMES = {
       await until("the machine is back", 180_000, async () =>
         /True/.test(await k("get", "node", lost, "-o", 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')),
       );
-      await cluster.ready(3);
+      // The rebooted pod usually has a new address, and leads its partitions again within seconds.
+      await client.follow(await brokersByHostsFile(await cluster.ready(3), stays));
       await client.flows();
       const result = await client.finish();
       if (gapMs > GAP_MAX_MS) throw new Error(`${seconds(gapMs)} without an acknowledged record`);
