@@ -36,12 +36,16 @@ final class Settings {
     return options.text("local", "").isEmpty() ? common(options) : shortBackoffs(common(options));
   }
 
-  /** Sets all backoffs to 20 ms, instead of 50 ms to 1 s. */
+  /**
+   * Shortens the backoffs, which default to between 50 ms and 1 s. The retry backoff also delays metadata requests, and
+   * must be the shorter one. If both are equal, a producer that was connected only to a dead leader is always
+   * reconnecting to it when a metadata request is due, and never asks another broker.
+   */
   static Properties shortBackoffs(Properties p) {
-    for (String name :
-        new String[] {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.ms", "retry.backoff.max.ms"}) {
-      p.put(name, "20");
-    }
+    p.put("retry.backoff.ms", "10");
+    p.put("retry.backoff.max.ms", "10");
+    p.put("reconnect.backoff.ms", "20");
+    p.put("reconnect.backoff.max.ms", "20");
     return p;
   }
 
