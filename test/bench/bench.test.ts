@@ -14,10 +14,17 @@ interface Bench {
   planOf(options: object, names: string[]): object;
   turnOrder(systems: string[], round: number, caseIndex: number): string[];
   relayedMetric(relayedBytes: number, producedBytes: number): unknown[];
+  usedTicks(stat: string): number;
 }
 
 async function load(): Promise<Bench> {
-  const files = ["report/results.mjs", "report/pages.mjs", "comparison/plan.mjs", "comparison/load.mjs"];
+  const files = [
+    "report/results.mjs",
+    "report/pages.mjs",
+    "comparison/plan.mjs",
+    "comparison/load.mjs",
+    "comparison/procfs.mjs",
+  ];
   const modules = await Promise.all(files.map((file) => import(pathToFileURL(join(__dirname, file)).href)));
   return Object.assign({}, ...modules) as Bench;
 }
@@ -183,4 +190,9 @@ test.each([
 ])("a plan is rejected: %s", async (message, options, names) => {
   const bench = await load();
   expect(() => bench.planOf(options, names)).toThrow(message);
+});
+
+test("CPU time that a hypervisor withholds counts as used, and idle time does not", async () => {
+  const bench = await load();
+  expect(bench.usedTicks("cpu  1 2 4 8 16 32 64 128 256 512\ncpu0 1 2 4 8 16 32 64 128 256 512\n")).toBe(135);
 });

@@ -38,9 +38,15 @@ export const compilerThreads = (pid) =>
     return fields === undefined ? [] : [[task, sum(fields.slice(11, 13)) / TICKS_PER_SECOND]];
   });
 
+/** Returns the user, nice, system and steal time in /proc/stat. Steal time went to other machines of the hypervisor. */
+export function usedTicks(stat) {
+  const [, user, nice, system, , , , , steal] = stat.split(/\s+/);
+  return sum([user, nice, system, steal]);
+}
+
 /** Returns the machine's CPU time without this process, its children, and kernel threads, which mostly do its I/O. */
 function otherCpuSeconds(waitingPids) {
-  let ticks = sum(read("stat").split(/\s+/).slice(1, 4));
+  let ticks = usedTicks(read("stat"));
   for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
     if (waitingPids.includes(pid)) continue;
     const fields = read(`${pid}/stat`).split(") ").at(-1).split(" ");
