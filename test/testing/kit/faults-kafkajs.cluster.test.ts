@@ -87,7 +87,8 @@ test.each<Fault>([
     await sender()
   )("a", "b");
   const active = kafka.fail({ ...fault, times: 2 });
-  const seen = await consume();
+  // After a closed connection, kafkajs may restart without leaving the group, which then waits for the old member.
+  const seen = await consume({ rebalanceTimeout: 1000 });
   await active.whenStruck(2);
   await expect.poll(() => [...new Set(seen)].sort(), { timeout: 10_000 }).toEqual(["a", "b"]);
 });
