@@ -6,7 +6,7 @@
 #   test/harness/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
 #                                       `newest` names the release with the highest version
 #   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrades
-#   --data --quick                      the same without the stored data in `superseded`
+#   --data --quick                      the same without the stored data in `superseded`; of the other old releases, only the data of killed nodes
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
 cd "$(dirname "$0")/../../.."
@@ -16,8 +16,8 @@ export KONTIKI_PROFILE=none # see test/no-profile.mjs
 only=
 case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac
 # The next release stores the same kinds of data, in formats that differ little.
-superseded=
-[ "${1:-}" = --quick ] && { superseded=" f12a120e "; shift; }
+superseded= quick=
+[ "${1:-}" = --quick ] && { superseded=" f12a120e " quick=yes; shift; }
 newest=$(cd $here && grep . */version | sort -t : -k 2 -V | tail -n 1 | cut -d / -f 1)
 releases=("${@/#newest/$newest}")
 [ ${#releases[@]} -eq 0 ] && for folder in "$here"/*/; do releases+=("$(basename "$folder")"); done
@@ -33,7 +33,8 @@ surfaces=()
 for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
 [ "$only" = --upgrades ] || check 300 "$here/check-surface.mjs" --against "${surfaces[@]}"
 for release in "${releases[@]}"; do
-  [[ $only != --upgrades && $superseded != *" $release "* && -d $here/$release/expected ]] && check 900 "$here/check-data" "$here/$release"
+  kind=(); [[ -n $quick && $release != "$newest" ]] && kind=(--only=killed)
+  [[ $only != --upgrades && $superseded != *" $release "* && -d $here/$release/expected ]] && check 900 "$here/check-data" "${kind[@]}" "$here/$release"
   if [[ $only == --data || $by_name == *" $release "* && $# -eq 0 ]]; then
     continue
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
