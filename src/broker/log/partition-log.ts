@@ -105,7 +105,7 @@ export class PartitionLog implements CheckpointedLog {
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
     const lane = (this.#lane = new LogTaskQueue(state, () => this.#closer.giveUp()));
     const appender = (this.#appender = new LogAppender(services, state, files, writer, this));
-    const logStart = (this.#logStart = new LogStart(services, state, files, writer, lane));
+    const logStart = (this.#logStart = new LogStart(services, state, files, writer, lane, recovered.startMarker));
     this.#saver = new LogSaver(services, state, files);
     this.#closer = new LogCloser(state, writer, appender, this.#saver);
     this.#truncation = new Truncation(services, state, files, writer, logStart, lane, (at) => this.repair.mark(at));

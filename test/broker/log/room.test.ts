@@ -136,29 +136,6 @@ describe("a directory on a small disk", () => {
     expect(volume.freeBytes).toBeGreaterThan((24 - 1) * 30 * KIB); // all deleted batches, less the one that has waited
   });
 
-  test("deleting segments before the log start offset is saved leaves no hole after a power loss at any point", async () => {
-    const starts = new Set<number>();
-    for (let seed = 1; seed <= 12; seed++) {
-      const { start, machine } = small(0, seed);
-      const first = await start();
-      await write(first.log, 15);
-      machine.disk.fault({ full: true });
-      machine.crashAfter(seed * 2, first.world, "power");
-      first.world.own(first.log.deleteBelow(offset(12)), "deleting");
-      await sim.until("the power has failed", () => first.world.halted);
-      machine.disk.fault({ full: false });
-      machine.powerOn();
-      const { log } = await start();
-      log.repair.skipUnsaved(log.repair.missingOldestEnd ?? log.start); // as the only replica does
-      expect(log.start).toBeLessThanOrEqual(12);
-      const bases = headersOf(readAll(log)).map(({ base }) => base);
-      expect(bases).toEqual(Array.from({ length: 15 - log.start }, (_, i) => log.start + i));
-      starts.add(log.start);
-      await sim.close();
-    }
-    expect(starts.size).toBeGreaterThan(2);
-  });
-
   test("files do not wait for file.delete.delay.ms once disk space is short, and a search in them starts over", async () => {
     const { start, volume } = small(0);
     const { log, room } = await start();

@@ -2,8 +2,8 @@
  * Deletes from the start of a log. DeleteRecords and retention advance the log start offset, and segments entirely
  * below it are removed. The new offset is durable before it is acknowledged, because deleted records must not reappear.
  *
- * If the disk is too full to save the offset, the segments are removed first to free space. That is safe because a log
- * never starts below its oldest segment.
+ * If the disk is too full to save the offset, the segments are removed first to free space. A marker then tells
+ * recovery that they were deleted, not lost (start-marker.ts).
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { expiryOf } from "../../../platform/world/expiry-clocks.js";
@@ -18,6 +18,7 @@ import { LogError } from "../types.js";
 import { persistSnapshot } from "../recover/repair-snapshot.js";
 import type { Segment } from "../segment.js";
 import { deletions, expiredSegments, type SegmentFacts } from "./retention.js";
+import { moveStartMarker, startMarkerName } from "./start-marker.js";
 import { checkSegmentEndOnce } from "../read/segment-end.js";
 import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
 
@@ -37,6 +38,8 @@ export class LogStart {
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
     readonly lane: LogTaskQueue,
+    /** The offset of the start marker, if there is one. Changed only in the `#removing` queue. */
+    private marker: number | null = null,
   ) {}
 
   /**
@@ -108,6 +111,16 @@ export class LogStart {
     this.state.markStartDurable(to);
     this.writer.notify();
     this.dropSegments();
+    if (this.marker !== null) await this.removeMarker();
+  }
+
+  /** Call once the checkpoint has the log start offset. A marker would override a reset to a lower offset. */
+  removeMarker(): Promise<void> {
+    return (this.#removing = this.#removing.then(async () => {
+      if (this.marker === null || this.state.abandoned) return;
+      await this.services.disk.unlink(this.files.path(startMarkerName(this.marker)));
+      this.marker = null;
+    }));
   }
 
   /**
@@ -183,16 +196,31 @@ export class LogStart {
       removedEnd = segment.next;
       segment.file.retire();
       this.state.untrackFile(segment.file);
+      if (!this.#isCovered(segment)) await this.#markStart(segment);
       if (this.state.abandoned) continue;
       // An operator may have restored a missing file meanwhile.
       if (segment.file.isMissing) continue;
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
-      // The durable log start offset does not cover this segment. If a crash restored it but not its successor, the log
-      // would have a gap.
-      if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncDirectory();
+      // If a crash restored this segment but not its successor, the log would have a gap.
+      if (!this.#isCovered(segment) && !this.state.abandoned) await this.#syncDirectory();
     }
     // Later snapshots stay: if the saved log start is lost, recovery begins with the oldest segment on disk.
     if (removedEnd > 0 && !this.state.abandoned) await this.files.removeSnapshots((at) => at < removedEnd);
+  }
+
+  /** Whether recovery would know that the segment was deleted. */
+  #isCovered({ next }: Segment): boolean {
+    return next <= Math.max(this.state.durableStart, this.marker ?? 0);
+  }
+
+  /** Durably marks all dropped segments as deleted. If that fails, freeing disk space takes priority. */
+  async #markStart({ base, next }: Segment): Promise<void> {
+    const { services, state, files } = this;
+    const to = state.segments[0]?.base ?? next;
+    if (state.abandoned || !(await moveStartMarker(services.disk, files.directory, { from: this.marker, to, base })))
+      return;
+    this.marker = to;
+    await this.#syncDirectory();
   }
 
   async #syncDirectory(): Promise<void> {

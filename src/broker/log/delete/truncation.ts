@@ -200,6 +200,7 @@ export class Truncation {
     this.logStart.dropSegments(); // drops any segment that was still being sealed when the start passed it
     // Delete them now: after a crash, they would appear to be part of the new log, followed by a gap.
     await this.logStart.removeDropped();
+    await this.logStart.removeMarker();
     const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {
       next: start,
       bytes: 0,

@@ -59,6 +59,12 @@ export function parseSegmentName(name: string): { readonly base: number; readonl
 /** `X.end.cleaned` holds the end offset of a compacted segment as text, until its swap has completed. */
 export const SWAP_END = "end";
 
+/**
+ * Kontiki-specific: `X.start.deleted` means that the log starts at X or later (delete/start-marker.ts). Older releases
+ * remove it at startup, like any `.deleted` file, so it cannot become stale during a rollback.
+ */
+export const START_MARKER = "start.deleted";
+
 export const partitionDirName = (topic: string, partition: number): string => `${topic}-${partition}`;
 
 export function parsePartitionDirName(name: string): { readonly topic: string; readonly partition: number } | null {

@@ -1,11 +1,13 @@
 /** Lists, reads and removes the files of a partition directory during log recovery. */
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { Slice } from "../../../platform/world/time-slices.js";
+import { startMarkerName } from "../delete/start-marker.js";
 import {
   COMPACTED,
   EPOCH_CHECKPOINT,
   INDEX_KINDS,
   SEGMENT_KINDS,
+  START_MARKER,
   SUSPECT,
   SYNC_FAILED,
   parseSegmentName,
@@ -31,6 +33,8 @@ export class RecoveryDirectory {
   snapshots: readonly number[] = [];
   /** Whether there was no segment, or an index of a segment after the last. */
   lacksNewestSegment = false;
+  /** The offset of the start marker (delete/start-marker.ts), or null. */
+  startMarker: number | null = null;
   #producers: ReadonlySet<number> = new Set();
 
   constructor(
@@ -44,6 +48,7 @@ export class RecoveryDirectory {
     const found = { snapshot: new Set<number>(), producers: new Set<number>() };
     const entries = await this.disk.list(this.path, (name) => {
       const { base = 0, suffix } = parseSegmentName(name) ?? {};
+      if (suffix === START_MARKER) this.startMarker = Math.max(this.startMarker ?? 0, base);
       if (suffix !== "snapshot" && suffix !== "producers") return true;
       found[suffix].add(base);
       return false;
@@ -59,7 +64,7 @@ export class RecoveryDirectory {
     let newestBase = 0;
     for (const { kind, name, bytes, modifiedMs, isLinked = false } of entries) {
       if (this.slice.isOver()) await this.slice.next();
-      if (kind !== "file") continue;
+      if (kind !== "file" || (this.startMarker !== null && name === startMarkerName(this.startMarker))) continue;
       if (/\.(tmp|deleted|cleaned|swap)$/.test(name)) {
         await this.disk.unlink(this.file(name));
         continue;

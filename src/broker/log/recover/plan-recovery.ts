@@ -30,8 +30,11 @@ export interface RecoveryOptions {
   readonly defersTorn?: boolean;
   /** Records durably that data is about to be discarded: see `RecoveryPlan.discards`. */
   readonly beforeDiscard?: () => Promise<void>;
-  /** Saves a log start offset that was only inferred, before recovery rewrites the files that show it. */
-  readonly saveStart?: (start: number) => Promise<unknown>;
+  /**
+   * Saves a log start offset that was only inferred, before recovery rewrites the files that show it.
+   * @returns false if the disk is full
+   */
+  readonly saveStart?: (start: number) => Promise<boolean>;
 }
 
 export const MARKERS = [LOST, SUSPECT, SYNC_FAILED, UNSYNCED] as const;

@@ -8,6 +8,8 @@ import type { CorruptRange } from "./corrupt-range.js";
 export interface RecoveredLog {
   readonly segments: Segment[];
   readonly start: number;
+  /** The offset of a start marker that the checkpoint could not replace yet (delete/start-marker.ts). */
+  readonly startMarker?: number | null;
   readonly end: number;
   /** Recovery verified every batch from this offset on. */
   readonly checkedFrom: number;

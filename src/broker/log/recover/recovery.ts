@@ -58,7 +58,7 @@ class Recovery {
 
   constructor(
     readonly services: DirectoryServices,
-    readonly options: RecoveryOptions,
+    private options: RecoveryOptions,
   ) {
     this.#directory = new RecoveryDirectory(
       services.disk,
@@ -106,6 +106,7 @@ class Recovery {
     return {
       segments: gap === null ? this.#segments : [gap, ...this.#segments],
       start,
+      startMarker: directory.startMarker,
       end: this.#end,
       checkedFrom: from,
       corruptRanges,
@@ -140,6 +141,7 @@ class Recovery {
     const found = await directory.list();
     directory.changed = await finishSwaps(this.services, directory.path, found);
     const entries = directory.changed ? await directory.list() : found;
+    if (directory.startMarker !== null) await this.#applyStartMarker(directory.startMarker);
     for (const { base, bytes, modifiedMs, isLinked } of await directory.load(entries, this.options.start ?? 0)) {
       const file = this.services.files.existing(directory.file(segmentName(base, "log")), bytes);
       file.isLinked = isLinked;
@@ -152,6 +154,13 @@ class Recovery {
       if (previous !== undefined) previous.mayEndEarly = !directory.files.has(GAPLESS);
       this.#segments.push(segment);
     }
+  }
+
+  /** The marker counts like an entry of the checkpoint, and remains until that entry is written. */
+  async #applyStartMarker(marked: number): Promise<void> {
+    const start = Math.max(this.options.start ?? 0, marked);
+    this.options = { ...this.options, start };
+    if ((await this.options.saveStart?.(start)) === true) this.#directory.startMarker = null; // `load` removes it
   }
 
   /**
