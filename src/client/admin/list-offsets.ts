@@ -102,6 +102,16 @@ export async function listTopicOffsets(
   return new Map(listed.map(({ partition, offset }) => [partition, offset]));
 }
 
+/** A request with a replica id returns the log end offset instead of the high watermark. */
+export async function logEndAt(leader: KafkaClient, where: TopicPartition): Promise<number> {
+  const topics = [{ name: where.topic, partitions: [{ partitionIndex: where.partition, timestamp: -1n }] }];
+  const request = { replicaId: 0, topics, timeoutMs: leader.timeoutMs };
+  const found = (await leader.ask(ListOffsetsRequest, ListOffsetsResponse, request)).topics[0]?.partitions[0];
+  if (found === undefined) throw new Retriable(`the response lacks ${partitionKey(where)}`);
+  if (found.errorCode !== 0) throw errorOf(partitionKey(where), found);
+  return Number(found.offset);
+}
+
 /**
  * Whether the offset is below the leader's local log. A fetch that returns neither records nor an error there is still
  * waiting for tiered storage, and has not found a gap or the end of the log.

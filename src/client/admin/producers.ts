@@ -83,12 +83,12 @@ export async function describeProducers(
   return found;
 }
 
-/** The sequence number of a producer's last appended record, or null if it has no state. @throws UserError */
-export async function lastSequenceOf(leader: KafkaClient, where: TopicPartition, id: bigint): Promise<number | null> {
+/** The leader's state of a producer, including uncommitted batches, or null if it has none. @throws UserError */
+export async function producerStateOf(leader: KafkaClient, where: TopicPartition, id: bigint) {
   const request = { topics: [{ name: where.topic, partitionIndexes: [where.partition] }] };
   const found = (await leader.ask(DescribeProducersRequest, DescribeProducersResponse, request)).topics[0]
     ?.partitions[0];
   if (found === undefined) throw new Retriable(`the response lacks ${partitionKey(where)}`);
   if (found.errorCode !== 0) throw errorOf(partitionKey(where), found);
-  return found.activeProducers.find(({ producerId }) => producerId === id)?.lastSequence ?? null;
+  return found.activeProducers.find(({ producerId }) => producerId === id) ?? null;
 }

@@ -10,9 +10,10 @@ import { commandOn } from "../common/suggested-commands.js";
 import { ownSettings } from "../groups/settings.js";
 import { type Letter, letterOf } from "./parse-dead-letter.js";
 import { PartitionClient } from "./partition-client.js";
-import { type Position, Progress, type TargetEnd } from "./redrive-checkpoint.js";
+import { type Position, Progress } from "./redrive-checkpoint.js";
 
 const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
+const NO_PROGRESS: Position = { offset: 0, sentEnd: 0, ends: new Map(), topics: new Map() };
 
 /** One partition of the dead-letter topic. `offset` is the first dead letter that has not been redriven. */
 export interface LetterRange extends Position {
@@ -65,14 +66,10 @@ export async function withDeadLetterTopic<T>(
       const latest = await logs.offset({ topic, partition }, "latest");
       const end = until === undefined ? latest : Math.min(latest, until.get(partition) ?? 0);
       hasLater ||= end < latest;
-      const {
-        offset: saved = start,
-        sentEnd = 0,
-        ends = new Map<string, TargetEnd>(),
-      } = positions.get(partition) ?? {};
+      const saved = positions.get(partition) ?? NO_PROGRESS;
       const hasProgress = positions.has(partition);
-      const offset = Math.min(end, Math.max(start, saved));
-      ranges.push({ partition, start, end, hasProgress, offset, sentEnd, ends });
+      const offset = Math.min(end, Math.max(start, saved.offset));
+      ranges.push({ ...saved, partition, start, end, hasProgress, offset, sentEnd: Math.min(saved.sentEnd, latest) });
     }
     return await run({ group, topic, ranges, hasLater, logs, progress });
   } finally {

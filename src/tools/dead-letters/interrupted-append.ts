@@ -22,8 +22,6 @@ export class InterruptedAppend {
   #scanned: number;
   /** The successor of the interrupted run's last scanned batch. Null until the scan finds one. */
   #next: BatchId | null = null;
-  /** Whether retention or compaction has removed offsets after that batch, where later ones may have been. */
-  #hasGap = false;
 
   constructor(
     readonly logs: PartitionClient,
@@ -34,31 +32,23 @@ export class InterruptedAppend {
     [this.#end, this.#scanned] = [end, end.offset];
   }
 
-  /** Lower than the saved offset if the log has become shorter, as in a recreated topic. Save it before `fence`. */
+  /** Lower than the saved offset if the interrupted run's records may precede that. Save it before `fence`. */
   get end(): TargetEnd {
     return this.#end;
   }
 
-  /** Reports the records that were committed since the last scan. */
-  async scan(): Promise<void> {
-    const latest = await this.logs.offset(this.where, "latest");
-    if (latest < this.#scanned) this.#rewind(Math.min(latest, this.#end.offset));
-    while (this.#scanned < latest) {
-      const { next, records, batches } = await this.logs.read(this.where, this.#scanned);
-      if (next === Infinity) return;
-      for (const record of records) this.onRecord(record);
-      for (const batch of batches) this.#pass(batch);
-      this.#hasGap ||= next > this.#scanned;
-      this.#scanned = next;
-    }
-  }
-
-  #pass(batch: BatchHeader): void {
-    const { producerId: id, producerEpoch: epoch, baseSequence, lastOffsetDelta } = batch;
-    const isOfRun = id === this.#end.batch?.id;
-    if (isOfRun) this.#next = { id, epoch, sequence: sequenceAfter(baseSequence, lastOffsetDelta + 1) };
-    this.#hasGap = !isOfRun && (this.#hasGap || batch.baseOffset > this.#scanned);
-    this.#scanned = batch.lastOffset + 1;
+  /** Reports the records that the interrupted run has committed so far. */
+  async find(): Promise<void> {
+    const { producerId, sequence } = this.#end;
+    // Versions before 0.6.0 continue in a recreated topic, where their records may precede the saved offset.
+    if (sequence === null)
+      for (let at = 0; at < this.#end.offset;) {
+        const { next, batches } = await this.logs.read(this.where, at);
+        const first = batches.find((batch) => batch.producerId === producerId);
+        if (first !== undefined) this.#rewind(Math.min(this.#end.offset, first.baseOffset));
+        at = next;
+      }
+    await this.#scan();
   }
 
   /**
@@ -66,36 +56,51 @@ export class InterruptedAppend {
    * @param firstMissing returns the first record to append that the scan has not reported, if any
    */
   fence(firstMissing: () => Line | undefined, lock: GroupLock): Promise<Rejected | null> {
-    return retryFor(this.logs.cluster.clock, LONG, async () => {
-      await this.scan();
-      const [batch, line] = [this.#next ?? this.#end.batch, firstMissing()];
-      if (batch === null || line === undefined) return null;
-      let rejected: Rejected | null = null;
+    const { logs, where } = this;
+    // The log lacks the last batch if the saved sequence is unknown, or if retention or compaction removed that batch.
+    let isLogEnough = this.#end.sequence !== null;
+    return retryFor(logs.cluster.clock, LONG, async () => {
+      const { producerId: id, sequence } = this.#end;
+      const expected = isLogEnough ? null : await logs.expectedBatch(where, id);
+      // The leader counts uncommitted batches, whose records the scan must report before one is chosen as missing.
+      if (expected !== null) await logs.awaitCommit(where);
+      await this.#scan();
+      const line = firstMissing();
+      if (line === undefined) return null;
       try {
-        rejected = await this.logs.appendAs(batch, this.where, line, lock);
+        const batch = expected ?? this.#next ?? { id, epoch: 0, sequence: sequence ?? 0 };
+        const rejected = await logs.appendAs(batch, where, line, lock);
+        // Only the scan tells whose batch the leader has acknowledged.
+        await this.#scan();
+        return rejected;
       } catch (error) {
-        const isNewEpoch = isRejectedWith(error, "INVALID_PRODUCER_EPOCH");
-        if (!isNewEpoch && !isRejectedWith(error, "OUT_OF_ORDER_SEQUENCE_NUMBER")) throw error;
-        // A run starts a new epoch if the topic is recreated, and its records may then precede the saved offset.
-        if (isNewEpoch && this.#end.offset > 0) this.#rewind(0);
-        const isTruncated = !isNewEpoch && (await this.#isLeaderBehind(batch));
-        await this.scan();
-        // No scan will find the batches that explain the rejection, and the leader rejects the delayed batch too.
-        if (isTruncated || this.#hasGap) return null;
-        throw new Retriable(`records of an interrupted redrive are not committed in ${partitionKey(this.where)} yet`);
+        if (!isRejectedWith(error, "OUT_OF_ORDER_SEQUENCE_NUMBER", "INVALID_PRODUCER_EPOCH")) throw error;
+        isLogEnough = false;
+        throw new Retriable(`an interrupted redrive is still appending to ${partitionKey(where)}`);
       }
-      // Only the scan tells whose batch the leader has acknowledged.
-      await this.scan();
-      return rejected;
     });
   }
 
-  /** Whether the leader has lost acknowledged batches, as in an unclean election. */
-  async #isLeaderBehind(batch: BatchId): Promise<boolean> {
-    return ((await this.logs.expectedSequence(this.where, batch)) ?? Infinity) < batch.sequence;
+  /** Reports the records that were committed since the last scan. */
+  async #scan(): Promise<void> {
+    const latest = await this.logs.offset(this.where, "latest");
+    // An unclean election can shorten the log.
+    if (latest < this.#scanned) this.#rewind(Math.min(latest, this.#end.offset));
+    while (this.#scanned < latest) {
+      const { next, records, batches } = await this.logs.read(this.where, this.#scanned);
+      if (next === Infinity) return;
+      for (const record of records) this.onRecord(record);
+      for (const batch of batches) this.#pass(batch);
+      this.#scanned = next;
+    }
+  }
+
+  #pass({ producerId: id, producerEpoch: epoch, baseSequence, lastOffsetDelta }: BatchHeader): void {
+    if (id === this.#end.producerId)
+      this.#next = { id, epoch, sequence: sequenceAfter(baseSequence, lastOffsetDelta + 1) };
   }
 
   #rewind(offset: number): void {
-    [this.#end, this.#scanned, this.#next, this.#hasGap] = [{ ...this.#end, offset }, offset, null, false];
+    [this.#end, this.#scanned, this.#next] = [{ ...this.#end, offset }, offset, null];
   }
 }

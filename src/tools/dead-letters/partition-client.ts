@@ -1,15 +1,16 @@
 /** Fetches from and produces to partition leaders, retrying across leader changes. */
+import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/batch-builder.js";
 import { readRecords, type RecordView } from "../../protocol/records/record-reader.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { listTopicOffsets } from "../../client/admin/list-offsets.js";
-import { initProducerId, lastSequenceOf, type ProducerId } from "../../client/admin/producers.js";
+import { listTopicOffsets, logEndAt } from "../../client/admin/list-offsets.js";
+import { initProducerId, type ProducerId, producerStateOf } from "../../client/admin/producers.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
-import { LONG } from "../../client/cluster/retry.js";
+import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Outcome, Producer } from "../../client/producer/producer.js";
 import { fetchStored } from "../copy/fetch-and-append-requests.js";
@@ -30,6 +31,12 @@ export interface BatchId extends ProducerId {
 
 export const sequenceAfter = (sequence: number, records: number): number => (sequence + records) & 0x7fffffff;
 
+/** A topic as a run found it. A recreated topic has another id. */
+export interface TargetTopic {
+  readonly id: Uuid;
+  readonly partitionCount: number;
+}
+
 export interface Rejected {
   readonly line: number;
   readonly reason: string;
@@ -47,6 +54,7 @@ export class PartitionClient {
   readonly #producers = new Map<string, Promise<Producer>>();
   /** The sequence number of the next record, by `partitionKey`. */
   readonly #sequences = new Map<string, number>();
+  readonly #pinned = new Map<string, TargetTopic>();
   #producer: ProducerId | null = null;
 
   constructor(readonly cluster: ClusterClient) {}
@@ -57,6 +65,18 @@ export class PartitionClient {
     if (found === undefined || errorName(found.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
     if (found.errorCode !== 0) await this.cluster.anyBroker(() => this.cluster.refresh([topic]));
     return this.cluster.partitionCount(topic);
+  }
+
+  /**
+   * Returns the topic as the first call found it, or null if it does not exist. Appends then fail once the topic has
+   * another id, because the saved offsets and sequence numbers would not describe them.
+   */
+  async pin(topic: string): Promise<TargetTopic | null> {
+    if (!this.#pinned.has(topic)) {
+      const partitionCount = await this.partitionCount(topic);
+      if (partitionCount > 0) this.#pinned.set(topic, { id: this.cluster.topicId(topic), partitionCount });
+    }
+    return this.#pinned.get(topic) ?? null;
   }
 
   offset(where: TopicPartition, which: "earliest" | "latest"): Promise<number> {
@@ -102,15 +122,17 @@ export class PartitionClient {
   async append(where: TopicPartition, lines: readonly Line[], lock?: GroupLock): Promise<Rejected | null> {
     const opened = this.#producers.get(where.topic) ?? this.#open(where.topic, lock);
     this.#producers.set(where.topic, opened);
-    const rejected = await send(await opened, where.partition, lines, lock);
+    const producer = await opened;
+    this.#closeIfRecreated(producer);
+    const rejected = await send(producer, where.partition, lines, lock);
     const key = partitionKey(where);
     if (rejected === null) this.#sequences.set(key, sequenceAfter(this.#sequences.get(key) ?? 0, lines.length));
     return rejected;
   }
 
-  /** The id of the first batch of the next `append`, if all earlier calls have succeeded. */
-  async nextBatch(where: TopicPartition): Promise<BatchId> {
-    return { ...(await this.producer()), sequence: this.#sequences.get(partitionKey(where)) ?? 0 };
+  /** The first sequence number of the next `append`, if all earlier calls have succeeded. */
+  nextSequence(where: TopicPartition): number {
+    return this.#sequences.get(partitionKey(where)) ?? 0;
   }
 
   /** Produces one record as another producer. Success may also mean that the log has another batch with this id. */
@@ -118,17 +140,43 @@ export class PartitionClient {
     return send(await this.#open(where.topic, lock, batch), where.partition, [line], lock);
   }
 
-  /** The sequence number that the leader expects from a producer, counting uncommitted batches. Null if any. */
-  async expectedSequence(where: TopicPartition, { id }: ProducerId): Promise<number | null> {
-    const last = await this.#atLeader(where, (leader) => lastSequenceOf(leader, where, id));
-    return last === null ? null : sequenceAfter(last, 1);
+  /** The batch that the leader expects from a producer, counting uncommitted ones. Null if it accepts any. */
+  async expectedBatch(where: TopicPartition, id: bigint): Promise<BatchId | null> {
+    const state = await this.#atLeader(where, (leader) => producerStateOf(leader, where, id));
+    return state && { id, epoch: state.producerEpoch, sequence: sequenceAfter(state.lastSequence, 1) };
+  }
+
+  /** Waits until the batches that the leader has appended so far are committed or truncated. */
+  async awaitCommit(where: TopicPartition): Promise<void> {
+    let end = Infinity;
+    await retryFor(this.cluster.clock, LONG, async () => {
+      end = Math.min(end, await this.#atLeader(where, (leader) => logEndAt(leader, where)));
+      if ((await this.offset(where, "latest")) < end)
+        throw new Retriable(`${partitionKey(where)} has not committed the records below offset ${end} yet`);
+    });
   }
 
   async #open(topic: string, lock: GroupLock | undefined, first?: BatchId): Promise<Producer> {
-    const refresh = () => this.cluster.refresh([topic], 0).finally(() => lock?.confirm());
-    await this.cluster.anyBroker(refresh);
+    const refresh = async () => {
+      try {
+        await this.cluster.refresh([topic], 0);
+        this.#closeIfRecreated(producer);
+      } finally {
+        await lock?.confirm();
+      }
+    };
+    await this.cluster.anyBroker(() => this.cluster.refresh([topic], 0));
     const options = { giveUpMs: LONG.forMs, maxBytes: BATCH_MAX_BYTES, firstSequence: first?.sequence ?? 0 };
-    return new Producer({ cluster: this.cluster, topic, refresh }, first ?? (await this.producer()), options);
+    const producer = new Producer({ cluster: this.cluster, topic, refresh }, first ?? (await this.producer()), options);
+    this.#closeIfRecreated(producer);
+    return producer;
+  }
+
+  #closeIfRecreated(producer: Producer): void {
+    const { topic } = producer.route;
+    const pinned = this.#pinned.get(topic);
+    if (pinned !== undefined && pinned.id !== this.cluster.topicId(topic))
+      producer.close(new UserError(`topic ${topic} was deleted and recreated, so this redrive has stopped`));
   }
 
   async producer(): Promise<ProducerId> {

@@ -70,14 +70,25 @@ export async function planRedrive(
   for (const topic of to === undefined ? sources : [to]) {
     if (topic === box.topic)
       throw new UserError(`records cannot be republished to ${topic}, which is the dead-letter topic`);
-    const count = await box.logs.partitionCount(topic);
+    const count = (await box.logs.pin(topic))?.partitionCount ?? 0;
     if (count === 0)
       throw new UserError(`topic ${topic} does not exist: create it, or specify another topic with --to`);
     targets.set(topic, count);
     if (to !== undefined && !own.has(to))
       warnings.push(`group ${box.group} has not consumed from ${to} yet, so it might not receive these records`);
   }
+  warnings.push(...changedTargets(box, targets));
   return { waiting, sources, targets, warnings: [...warnings, ...(await sideEffects(box, [...targets.keys()]))] };
+}
+
+/** A run fences an interrupted run's requests only in the partitions to which it writes. */
+function changedTargets({ ranges }: DeadLetterTopic, targets: Plan["targets"]): readonly string[] {
+  const earlier = new Set(ranges.flatMap(({ ends }) => [...ends.keys()].map((key) => partitionOf(key).topic)));
+  const others = [...earlier].filter((topic) => !targets.has(topic));
+  if (others.length === 0) return [];
+  return [
+    `an interrupted redrive was writing to ${someNames(others)}, where its last records may still arrive. To write each record once, resume with the same --to and --topic`,
+  ];
 }
 
 /**

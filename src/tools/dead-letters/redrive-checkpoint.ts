@@ -3,27 +3,31 @@
  * are republished, the end offsets of their target partitions are saved in the commit metadata. After an interruption,
  * the next run scans from those offsets to find the records that were already written (interrupted-append.ts).
  */
+import { uuid } from "../../platform/base/branded-id-types.js";
 import { fetchOffsets } from "../../client/admin/committed-offsets.js";
 import { GroupLock } from "../../client/admin/group-lock.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
-import type { BatchId } from "./partition-client.js";
+import type { TargetTopic } from "./partition-client.js";
 
 /** The state of a target partition before records were appended to it. */
 export interface TargetEnd {
   readonly offset: number;
-  /** The first batch that was to be appended. Null in the progress of versions before 0.6.0. */
-  readonly batch: BatchId | null;
+  readonly producerId: bigint;
+  /** Of the first batch that was to be appended. Null if unknown, as in the progress of versions before 0.6.0. */
+  readonly sequence: number | null;
 }
 
 export interface Position {
   /** The offset of the next dead letter to process. */
   readonly offset: number;
-  /** Records of the dead letters from `offset` up to this offset may have been sent. 0 if unknown. */
+  /** Records of the dead letters from `offset` up to this offset may have been sent. */
   readonly sentEnd: number;
   /** By target `partitionKey`: from where those records may already exist. */
   readonly ends: ReadonlyMap<string, TargetEnd>;
+  /** The topics of `ends`, as they were when those records were assigned to partitions. Empty before 0.6.0. */
+  readonly topics: ReadonlyMap<string, TargetTopic>;
 }
 
 interface Commit {
@@ -76,9 +80,13 @@ export class Progress {
     }
   }
 
-  save(partition: number, { offset, sentEnd, ends }: Position): Promise<void> {
-    const sent = ends.size === 0 ? [] : [`sent=${sentEnd}`];
-    const metadata = [this.#run, ...sent, ...[...ends].map(([key, end]) => encodeEnd(key, end))].join(" ");
+  save(partition: number, { offset, sentEnd, ends, topics }: Position): Promise<void> {
+    const metadata = [
+      this.#run,
+      ...(ends.size === 0 ? [] : [`sent=${sentEnd}`]),
+      ...[...ends].map(([key, end]) => encodeEnd(key, end)),
+      ...[...topics].map(([name, { id, partitionCount }]) => `${name}/${id}/${partitionCount}`),
+    ].join(" ");
     return this.lock.commit({ topic: this.topic, partition, offset, metadata });
   }
 
@@ -89,20 +97,30 @@ export class Progress {
 }
 
 /** The most characters that a target partition takes in the metadata, apart from its name. */
-export const END_MAX_CHARS = " @9007199254740991:9223372036854775807:0:2147483647".length;
+export const END_MAX_CHARS = " @9007199254740991:9223372036854775807:2147483647".length;
+/** The same for a target topic. */
+export const TOPIC_MAX_CHARS = " /AAAAAAAAAAAAAAAAAAAAAA/2147483647".length;
 
 /** Versions before 0.6.0 read `key@offset`, and ignore the rest. */
-function encodeEnd(key: string, { offset, batch }: TargetEnd): string {
-  return `${key}@${offset}${batch === null ? "" : `:${batch.id}:${batch.epoch}:${batch.sequence}`}`;
+function encodeEnd(key: string, { offset, producerId, sequence }: TargetEnd): string {
+  return `${key}@${offset}:${producerId}${sequence === null ? "" : `:${sequence}`}`;
 }
 
+/** Versions before 0.6.0 write only `run-PRODUCER_ID key@offset...`, so any later dead letter may have been sent. */
 function decode(metadata: string): Omit<Position, "offset"> {
+  const runId = /^run-(\d+)/.exec(metadata)?.[1];
   const ends = new Map<string, TargetEnd>();
-  for (const [, key = "", end, id, epoch, sequence] of metadata.matchAll(/ (\S+-\d+)@(\d+)(?::(\d+):(\d+):(\d+))?/g)) {
-    const batch = id === undefined ? null : { id: BigInt(id), epoch: Number(epoch), sequence: Number(sequence) };
-    ends.set(key, { offset: Number(end), batch });
-  }
-  return { sentEnd: Number(/ sent=(\d+)/.exec(metadata)?.[1] ?? 0), ends };
+  for (const [, key = "", end, id = runId, sequence] of metadata.matchAll(/ (\S+-\d+)@(\d+)(?::(\d+))?(?::(\d+))?/g))
+    if (id !== undefined)
+      ends.set(key, {
+        offset: Number(end),
+        producerId: BigInt(id),
+        sequence: sequence === undefined ? null : Number(sequence),
+      });
+  const topics = new Map<string, TargetTopic>();
+  for (const [, name = "", id = "", count] of metadata.matchAll(/ (\S+)\/([\w-]{22})\/(\d+)/g))
+    topics.set(name, { id: uuid(id), partitionCount: Number(count) });
+  return { sentEnd: ends.size === 0 ? 0 : Number(/ sent=(\d+)/.exec(metadata)?.[1] ?? Infinity), ends, topics };
 }
 
 function isSame(a: Commit | undefined, b: Commit | undefined): boolean {

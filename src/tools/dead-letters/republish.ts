@@ -8,12 +8,12 @@ import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { InterruptedAppend } from "./interrupted-append.js";
-import type { Line, Rejected } from "./partition-client.js";
+import type { Line, Rejected, TargetTopic } from "./partition-client.js";
 import { headerText, type Letter } from "./parse-dead-letter.js";
 import { type DeadLetterTopic, type LetterRange, lettersIn } from "./dead-letter-topic.js";
 import type { Original, Originals } from "./find-original-records.js";
 import type { Plan } from "./plan-redrive.js";
-import { END_MAX_CHARS, type TargetEnd } from "./redrive-checkpoint.js";
+import { END_MAX_CHARS, type TargetEnd, TOPIC_MAX_CHARS } from "./redrive-checkpoint.js";
 
 /**
  * Headers added to each republished record: the intended group, so that other groups can skip the record, and the dead
@@ -66,6 +66,7 @@ export interface Run {
 export class Republisher {
   /** The records to produce, by target `partitionKey`. `Line.number` is the dead letter's offset. */
   #chunk = new Map<string, Line[]>();
+  #chunkTopics = new Set<string>();
   #size = { letters: 0, bytes: 0, nameChars: 0 };
   /** All dead letters below this offset have been processed. */
   #offset: number;
@@ -75,6 +76,8 @@ export class Republisher {
   #sentEnd: number;
   /** The interrupted run's target partitions, by `partitionKey`. */
   readonly #interrupted = new Map<string, InterruptedAppend>();
+  /** Its target topics that still exist. Its records must return to the same partitions, where they are fenced. */
+  readonly #interruptedTopics = new Map<string, TargetTopic>();
   readonly #seen = new Set<string>();
 
   constructor(
@@ -112,12 +115,16 @@ export class Republisher {
 
   async #findArrived(): Promise<void> {
     const { logs } = this.run.box;
-    for (const [key, end] of this.range.ends) {
+    for (const [key, saved] of this.range.ends) {
       const where = partitionOf(key);
-      if (where.partition >= (await logs.partitionCount(where.topic))) continue;
+      const [before, now] = [this.range.topics.get(where.topic), await logs.pin(where.topic)];
+      if (before !== undefined && before.id === now?.id) this.#interruptedTopics.set(where.topic, before);
+      else if (where.partition >= (now?.partitionCount ?? 0)) continue;
+      // The saved offset and sequence number mean nothing in a recreated topic.
+      const end = before === undefined || before.id === now?.id ? saved : { ...saved, offset: 0, sequence: null };
       const interrupted = new InterruptedAppend(logs, where, end, (record) => this.#noteArrived(record));
       this.#interrupted.set(key, interrupted);
-      await interrupted.scan();
+      await interrupted.find();
     }
   }
 
@@ -168,12 +175,14 @@ export class Republisher {
     const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
     const topic = to ?? source.topic;
     this.run.targets.add(topic);
-    const count = plan.targets.get(topic) ?? 1;
+    const count = this.#pendingTopic(topic)?.partitionCount ?? plan.targets.get(topic) ?? 1;
     const isByKey = topic !== source.topic || source.partition >= count;
     const partition = isByKey && record.key !== null ? partitionOfKey(record.key, count) : source.partition % count;
     const key = partitionKey({ topic, partition });
     const lines = this.#chunk.get(key) ?? [];
     if (lines.length === 0) this.#size.nameChars += key.length + END_MAX_CHARS;
+    if (!this.#chunkTopics.has(topic)) this.#size.nameChars += topic.length + TOPIC_MAX_CHARS;
+    this.#chunkTopics.add(topic);
     this.#chunk.set(key, lines);
     lines.push({ number: offset, record });
     this.#size.letters++;
@@ -183,7 +192,7 @@ export class Republisher {
   async #flush(next: number): Promise<void> {
     const { logs, progress } = this.run.box;
     const chunk = [...this.#chunk].map(([key, lines]) => ({ key, where: partitionOf(key), lines }));
-    this.#chunk = new Map();
+    [this.#chunk, this.#chunkTopics] = [new Map<string, Line[]>(), new Set<string>()];
     this.#size = { letters: 0, bytes: 0, nameChars: 0 };
     if (this.run.dryRun) return;
     if (chunk.length > 0) {
@@ -195,7 +204,7 @@ export class Republisher {
       }
       const ends = chunk.map(async ({ key, where }) => {
         const offset = this.#pending.get(key)?.end.offset ?? (await logs.offset(where, "latest"));
-        return [key, { offset, batch: await logs.nextBatch(where) }] as const;
+        return [key, { offset, producerId: (await logs.producer()).id, sequence: logs.nextSequence(where) }] as const;
       });
       await this.#save(await Promise.all(ends), next);
       // A rejection fails the other appends to its topic, so it is reported first.
@@ -215,14 +224,22 @@ export class Republisher {
     return this.#isResuming ? this.#interrupted : new Map<string, InterruptedAppend>();
   }
 
+  #pendingTopic(topic: string): TargetTopic | undefined {
+    return this.#isResuming ? this.#interruptedTopics.get(topic) : undefined;
+  }
+
   /** @param ends of the partitions to which this run is about to send the dead letters below `sentEnd` */
   async #save(ends: readonly (readonly [string, TargetEnd])[] = [], sentEnd = 0): Promise<void> {
     const earlier = [...this.#pending].map(([key, { end }]) => [key, end] as const);
-    await this.run.box.progress.save(this.range.partition, {
-      offset: this.#offset,
-      sentEnd: Math.max(sentEnd, this.#sentEnd),
-      ends: new Map([...earlier, ...ends]),
-    });
+    const { logs, progress } = this.run.box;
+    const all = new Map([...earlier, ...ends]);
+    const topics = new Map<string, TargetTopic>();
+    for (const { topic } of [...all.keys()].map(partitionOf)) {
+      const target = this.#pendingTopic(topic) ?? (await logs.pin(topic));
+      if (target !== null) topics.set(topic, target);
+    }
+    const position = { offset: this.#offset, sentEnd: Math.max(sentEnd, this.#sentEnd), ends: all, topics };
+    await progress.save(this.range.partition, position);
   }
 
   #rejection(key: string | undefined, { line, reason }: Rejected): UserError {

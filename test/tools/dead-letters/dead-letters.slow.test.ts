@@ -7,6 +7,7 @@ import { OffsetCommitRequest } from "../../../src/protocol/wire/messages/08-offs
 import { Originals } from "../../../src/tools/dead-letters/find-original-records.js";
 import { listLetters } from "../../../src/tools/dead-letters/list.js";
 import { PartitionClient } from "../../../src/tools/dead-letters/partition-client.js";
+import { Progress } from "../../../src/tools/dead-letters/redrive-checkpoint.js";
 import { redrive, type RedriveOptions } from "../../../src/tools/dead-letters/redrive.js";
 import { ACCEPT, headersOf, REJECT, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
 
@@ -65,9 +66,9 @@ function letterOf(topic: string, offset: string, group = "mailers") {
 
 const forge = (...letter: Parameters<typeof letterOf>) => cluster.produce("dlq.mails", 0, [letterOf(...letter)]);
 
-const deleteRecords = (offset: bigint) =>
+const deleteRecords = (offset: bigint, name = "mails") =>
   cluster.admin("DeleteRecords", {
-    topics: [{ name: "mails", partitions: [{ partitionIndex: 0, offset }] }],
+    topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
     timeoutMs: 5_000,
   });
 
@@ -271,7 +272,7 @@ describe("kontiki dead-letters", () => {
  * @param passed how many requests arrive before that
  * @returns a function that delivers the delayed requests to the leaders
  */
-async function interrupt(options: Partial<RedriveOptions> = {}, passed = 0) {
+async function interrupt(options: Partial<RedriveOptions> = {}, passed = 0, error = /killed/) {
   const delayed: Parameters<KafkaClient["ask"]>[] = [];
   const { ask } = KafkaClient.prototype;
   const spy = vi.spyOn(KafkaClient.prototype, "ask").mockImplementation(function (this: KafkaClient, ...given) {
@@ -279,7 +280,7 @@ async function interrupt(options: Partial<RedriveOptions> = {}, passed = 0) {
     delayed.push(given);
     return Promise.reject(new Error("killed"));
   });
-  await expect(putBack(options)).rejects.toThrow("killed");
+  await expect(putBack(options)).rejects.toThrow(error);
   spy.mockRestore();
   return async () => {
     for (const given of delayed) for (const id of [1, 2]) await cluster.withClient(id, (to) => ask.apply(to, given));
@@ -296,6 +297,29 @@ function beforeProduce(first: () => Promise<unknown>) {
     }
     return ask.apply(this, given);
   });
+}
+
+/** For 10 s, the high watermark of mails-0 stays before the redriven records. */
+function holdHighWatermark() {
+  const { offset } = PartitionClient.prototype;
+  const { clock } = cluster.logs.cluster;
+  const untilMs = clock.nowMs() + 10_000;
+  vi.spyOn(PartitionClient.prototype, "offset").mockImplementation(function (this: PartitionClient, where, which) {
+    const isHeld = where.topic === "mails" && where.partition === 0 && clock.nowMs() < untilMs;
+    return isHeld && which === "latest" ? Promise.resolve(3) : offset.call(this, where, which);
+  });
+}
+
+/** Adds records to mails-0, with their dead letters. @returns their values */
+async function addLetters(length: number) {
+  const values = Array.from({ length }, (_, i) => `${i}`);
+  await cluster.produce("mails", 0, values);
+  await cluster.produce(
+    "dlq.mails",
+    0,
+    values.map((_, i) => letterOf("mails", `${i + 3}`)),
+  );
+  return values;
 }
 
 describe("a delayed Produce request of an interrupted redrive", () => {
@@ -318,16 +342,10 @@ describe("a delayed Produce request of an interrupted redrive", () => {
   test("is not repeated if it is appended, but not committed yet", async () => {
     await begin();
     const deliver = await interrupt();
-    const waits = vi.spyOn(PartitionClient.prototype, "expectedSequence");
-    const { offset } = PartitionClient.prototype;
-    // The high watermark stays before the batch until the run has been rejected three times.
-    vi.spyOn(PartitionClient.prototype, "offset").mockImplementation(function (this: PartitionClient, where, which) {
-      const isHeld = where.topic === "mails" && where.partition === 0 && waits.mock.calls.length < 3;
-      return isHeld && which === "latest" ? Promise.resolve(3) : offset.call(this, where, which);
-    });
     await deliver();
+    holdHighWatermark();
     await putBack();
-    expect(waits).toHaveBeenCalledTimes(3);
+    vi.restoreAllMocks();
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
@@ -358,13 +376,7 @@ describe("a delayed Produce request of an interrupted redrive", () => {
     await begin({
       settings: { "producer.id.expiration.ms": "1000", "producer.id.expiration.check.interval.ms": "500" },
     });
-    const values = Array.from({ length: 1_000 }, (_, i) => `${i}`);
-    await cluster.produce("mails", 0, values);
-    await cluster.produce(
-      "dlq.mails",
-      0,
-      values.map((_, i) => letterOf("mails", `${i + 3}`)),
-    );
+    const values = await addLetters(1_000);
     const deliver = await interrupt({}, 2);
     await cluster.sim.sleep(5_000);
     await putBack();
@@ -398,25 +410,187 @@ describe("a delayed Produce request of an interrupted redrive", () => {
   test("does not block the next run if the topic was recreated", async () => {
     await begin({ copies: true });
     await interrupt();
-    await cluster.admin("DeleteTopics", { topics: [{ name: "mails" }], timeoutMs: 5_000 });
-    await cluster.createTopic("mails", [1, 2]);
+    await recreate("mails", [1, 2]);
     await putBack({ topics: ["mails"] });
     expect(await bothPartitions()).toBe("abcd");
   });
+});
 
-  test("is found with the progress of version 0.5.0, which can read today's progress", async () => {
-    await begin();
-    const { commit } = GroupLock.prototype;
-    let ends: string[] = [];
-    const spy = vi.spyOn(GroupLock.prototype, "commit").mockImplementation(function (this: GroupLock, offset) {
-      ends = offset.metadata?.match(/ (\S+-\d+)@(\d+)/g) ?? [];
-      return commit.call(this, { ...offset, metadata: `run-1${ends.join("")}` });
+async function recreate(topic: string, leaders: readonly number[]) {
+  await cluster.admin("DeleteTopics", { topics: [{ name: topic }], timeoutMs: 5_000 });
+  await cluster.createTopic(topic, leaders);
+}
+
+/** Kills a run after its appends, before it commits their completion. */
+async function killBeforeCommit(options: Partial<RedriveOptions>) {
+  const { save } = Progress.prototype;
+  const spy = vi.spyOn(Progress.prototype, "save").mockImplementation(function (this: Progress, partition, position) {
+    return position.ends.size === 0 ? Promise.reject(new Error("killed")) : save.call(this, partition, position);
+  });
+  const outcome = await outcomeOf(putBack(options));
+  spy.mockRestore();
+  return outcome;
+}
+
+const RETRY = { to: "retry", ask: () => Promise.resolve(true) };
+
+/** A target topic whose end offset is above 0. */
+async function beginWithRetry() {
+  await begin();
+  await cluster.createTopic("retry", [1]);
+  await cluster.produce("retry", 0, ["1", "2"]);
+}
+
+describe("a redrive whose target topic changes", () => {
+  test("stops if the topic is recreated, and the next run writes each record once", async () => {
+    await beginWithRetry();
+    beforeProduce(() => recreate("retry", [1]));
+    const outcome = await killBeforeCommit(RETRY);
+    await putBack(RETRY);
+    expect((await valuesIn("retry")).join("")).toBe("abcd");
+    expect(outcome).toMatch(/topic retry was deleted and recreated.*\nRun the command again to resume/);
+  });
+
+  test("writes nothing to a topic that is recreated during the confirmation", async () => {
+    await beginWithRetry();
+    const ask = () => recreate("retry", [1]).then(() => true);
+    const outcome = await killBeforeCommit({ ...RETRY, ask });
+    expect([outcome, await valuesIn("retry")]).toEqual([expect.stringContaining("recreated"), []]);
+  });
+
+  test("leaves no delayed request in a new epoch if the topic is recreated", async () => {
+    await beginWithRetry();
+    const { append } = PartitionClient.prototype;
+    const spy = vi.spyOn(PartitionClient.prototype, "append");
+    // The first request names the old topic id, and a retry in the new topic would be delayed.
+    spy.mockImplementationOnce(async function (this: PartitionClient, ...given) {
+      await append.call(this, given[0], [], given[2]);
+      await recreate("retry", [1]);
+      return append.apply(this, given);
     });
-    const deliver = await interrupt({ max: 2 });
-    spy.mockRestore();
-    expect(ends).toEqual([" mails-0@3"]);
+    const deliver = await interrupt(RETRY, 1, /killed|recreated/);
+    await putBack(RETRY);
+    await deliver();
+    expect((await valuesIn("retry")).join("")).toBe("abcd");
+  });
+
+  test("writes each record once if the topic is recreated with fewer partitions between runs", async () => {
+    await begin();
+    await cluster.createTopic("retry", [1, 2]);
+    await cluster.produce("retry", 0, ["1", "2"]);
+    const first = await interrupt(RETRY);
+    await recreate("retry", [1]);
+    const second = await interrupt(RETRY, 1);
+    await putBack(RETRY);
+    for (const deliver of [first, second]) await deliver();
+    expect((await valuesIn("retry")).join("")).toBe("abcd");
+  });
+
+  test("finishes an interrupted chunk with its partition count, and then uses the added partitions", async () => {
+    await begin();
+    await cluster.createTopic("retry", [1]);
+    await putBack({ ...RETRY, max: 3 });
+    const deliver = await interrupt(RETRY);
+    const topics = [{ name: "retry", count: 2, assignments: null }];
+    await cluster.admin("CreatePartitions", { topics, timeoutMs: 5_000 });
+    await cluster.produce("mails", 1, ["e"]);
+    await cluster.work("mailers", "mails", 1, REJECT);
+    await cluster.archivedUpTo("mailers", 2, 1);
+    await putBack(RETRY);
+    await deliver();
+    expect([await valuesIn("retry"), await valuesIn("retry", 1)]).toEqual([["a", "b", "c", "d"], ["e"]]);
+  });
+
+  test("asks before it resumes with another --to", async () => {
+    await beginWithRetry();
+    const deliver = await interrupt(RETRY);
+    await expect(putBack()).rejects.toThrow("nothing was republished");
+    expect(warnings.at(-1)).toContain("an interrupted redrive was writing to retry");
+    await putBack(RETRY);
+    await deliver();
+    expect([await bothPartitions(), (await valuesIn("retry")).join("")]).toEqual(["abcd", "12abcd"]);
+  });
+});
+
+/** Saves only what version 0.5.0 saves, which is also what it reads of today's progress. */
+async function asVersion050<T>(run: () => Promise<T>): Promise<T> {
+  const { commit } = GroupLock.prototype;
+  const spy = vi.spyOn(GroupLock.prototype, "commit").mockImplementation(function (this: GroupLock, offset) {
+    return commit.call(this, { ...offset, metadata: offset.metadata?.match(/^run-\d+| \S+-\d+@\d+/g)?.join("") ?? "" });
+  });
+  return run().finally(() => spy.mockRestore());
+}
+
+describe("an interrupted redrive of version 0.5.0", () => {
+  test("is not repeated if its request arrived before the next run", async () => {
+    await begin();
+    const deliver = await asVersion050(() => interrupt({ max: 2 }));
     await deliver();
     expect((await putBack()).data).toMatchObject({ putBack: 2, repeated: 2 });
     expect(await bothPartitions()).toBe("abcabcdd");
+  });
+
+  test("is not repeated if its request arrives after the scan", async () => {
+    await begin();
+    beforeProduce(await asVersion050(interrupt));
+    await putBack();
+    expect(await bothPartitions()).toBe("abcabcdd");
+  });
+
+  test.each([Infinity, 1])("adds nothing after the next run (--max %d)", async (max) => {
+    await begin();
+    const deliver = await asVersion050(interrupt);
+    await putBack({ max });
+    await deliver();
+    await putBack();
+    expect(await bothPartitions()).toBe("abcabcdd");
+  });
+
+  test("adds nothing if the resuming run is interrupted too", async () => {
+    await begin();
+    const delayed = [await asVersion050(interrupt), await interrupt()];
+    await putBack();
+    for (const deliver of delayed) await deliver();
+    expect(await bothPartitions()).toBe("abcabcdd");
+  });
+
+  test("is not repeated if its batch is appended, but not committed yet", async () => {
+    await begin();
+    const deliver = await asVersion050(interrupt);
+    await deliver();
+    holdHighWatermark();
+    await putBack();
+    vi.restoreAllMocks();
+    expect(await bothPartitions()).toBe("abcabcdd");
+  });
+
+  test.each([false, true])("adds nothing in a later chunk (earlier chunk deleted: %s)", async (isDeleted) => {
+    await beginWithRetry();
+    const values = await addLetters(1_000);
+    const deliver = await asVersion050(() => interrupt(RETRY, 1));
+    if (isDeleted) await deleteRecords(1_002n, "retry");
+    await putBack(RETRY);
+    await deliver();
+    expect((await valuesIn("retry")).slice(isDeleted ? 0 : 1_002)).toEqual(values.slice(-4));
+  });
+
+  test.each([
+    [7, 0],
+    [7, 9],
+    [2, 0],
+  ])("is not repeated in a recreated topic (saved offset %d, %d later records)", async (saved, later) => {
+    await begin();
+    await cluster.createTopic("retry", [1]);
+    // Version 0.5.0 saves the old topic's end offset, and then writes to the new topic from offset 0.
+    const { offset } = PartitionClient.prototype;
+    const spy = vi.spyOn(PartitionClient.prototype, "offset");
+    spy.mockImplementation(function (this: PartitionClient, where, which) {
+      return where.topic === "retry" ? Promise.resolve(saved) : offset.call(this, where, which);
+    });
+    await asVersion050(() => killBeforeCommit(RETRY));
+    spy.mockRestore();
+    await cluster.produce("retry", 0, [..."x".repeat(later)]);
+    await putBack(RETRY);
+    expect((await valuesIn("retry")).join("")).toBe(`abcd${"x".repeat(later)}`);
   });
 });
