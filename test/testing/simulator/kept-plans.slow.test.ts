@@ -23,6 +23,7 @@ test.each([
     "a replica that begins anew comes back into the ISR also where the log's start lies within a batch",
     "start-within-a-batch",
   ],
+  ["a new leader may compact up to a high watermark that it has not sent yet", "compaction-before-any-response"],
   ["a node whose disk fails a sync while its broker starts says nothing more", "sync-fails-while-starting"],
   [
     "a replica that begins anew holds nothing of what was there before, though old segments waited for their removal",

@@ -93,6 +93,11 @@ export class ProbeObserver implements Observer {
   readonly #byName = new Map<string, Watched>();
   /** Nodes whose brokers have sent a response since the last event. */
   readonly #touched = new Set<SimNode>();
+  /**
+   * The nodes that have created, renamed or removed a file in this event. A leader can advance its high watermark
+   * without sending anything, and then compact, delete or checkpoint up to it.
+   */
+  readonly #changedFiles = new Set<SimNode>();
 
   /** @param onError receives exceptions of probes and checkers, which must not reach the node whose call is observed */
   constructor(
@@ -136,7 +141,7 @@ export class ProbeObserver implements Observer {
     run.sim.scheduler.observer = this;
   }
 
-  /** Called after each event: reads the state of controllers on ZooKeeper, and of brokers that have sent something. */
+  /** Called after each event: reads the state of controllers on ZooKeeper, and of brokers that have acted. */
   afterEvent(): void {
     const { cluster } = this.run;
     this.probes.diskSpace.look();
@@ -145,7 +150,9 @@ export class ProbeObserver implements Observer {
       if (node.isUp) this.probes.brokers.look(node);
       else this.probes.brokers.missed(node);
     }
+    for (const node of this.#changedFiles) if (!this.#touched.has(node)) this.probes.brokers.look(node);
     if (this.#touched.size > 0) this.#touched.clear();
+    if (this.#changedFiles.size > 0) this.#changedFiles.clear();
     this.probes.damagedObjects.look();
   }
 
@@ -189,8 +196,9 @@ export class ProbeObserver implements Observer {
 
   named(disk: DiskIdentity, path: string): void {
     this.#at(disk, ({ raft, node, quorumDirectory }) => {
-      if (path.startsWith(quorumDirectory)) raft.named();
-      else this.probes.logs.named(node.id, path);
+      if (path.startsWith(quorumDirectory)) return raft.named();
+      this.probes.logs.named(node.id, path);
+      this.#changedFiles.add(node);
     });
   }
 
