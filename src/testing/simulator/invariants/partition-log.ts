@@ -166,9 +166,12 @@ export const noTruncationBelowHw: Invariant = {
     logs.onCut.on(({ replica, facts: gone }) => {
       const { facts, node } = replica;
       if (run.isCorrupt(node) || failedSyncs.mayLack(node) || injected.hasLostCache(node, facts)) return;
-      // A damaged replica keeps its other batches, unless its log is compacted or recovery has discarded its tail.
-      const keptBelow = replica.damage === null ? Infinity : facts.compacted ? 0 : replica.damage.tailFrom;
-      const isr: readonly number[] = metadata.image.topicById(facts.topicId)?.partition(facts.partition)?.isr ?? [];
+      const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition);
+      const isr: readonly number[] = state?.isr ?? [];
+      // A damaged replica keeps its other batches, unless recovery has discarded its tail. A compacted log is fetched
+      // again as a whole, but only once the replica cannot be elected.
+      const mayRefetch = facts.compacted && ![...isr, ...(state?.elr ?? [])].includes(node);
+      const keptBelow = replica.damage === null ? Infinity : mayRefetch ? 0 : replica.damage.tailFrom;
       // Records that the leader may have deleted cannot be replaced, so a replica outside the ISR starts after them.
       const isDeleted = ({ base }: { readonly base: number }) => base < Math.max(facts.start, facts.tierEnd);
       if (!isr.includes(node) && replica.damage?.batches.some(isDeleted) === true) return;
