@@ -36,7 +36,14 @@ const PRODUCER_EPOCH = 51;
 const BASE_SEQUENCE = 53;
 const COUNT = 57;
 /** Byte positions of header fields, for code that accesses single fields of many headers. */
-export const FIELD_AT = { length: LENGTH, epoch: EPOCH, magic: MAGIC_AT, crc: CRC, lastDelta: LAST_DELTA } as const;
+export const FIELD_AT = {
+  length: LENGTH,
+  epoch: EPOCH,
+  magic: MAGIC_AT,
+  crc: CRC,
+  lastDelta: LAST_DELTA,
+  count: COUNT,
+} as const;
 
 export const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 export type CodecName = (typeof CODECS)[number];

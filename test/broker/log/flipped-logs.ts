@@ -117,11 +117,13 @@ export async function opened({ kind }: Model, disk: MemoryDisk) {
   return { life, log: await openLog(await life.open(), settingsOf(kind)) };
 }
 
-/** A copy of the model's log with one bit flipped, before or after it is opened. */
-export async function flipped(model: Model, stop: Stop, path: string, bit: number) {
+/** A copy of the model's log with bits of one file flipped, before or after it is opened. */
+export async function flipped(model: Model, stop: Stop, path: string, ...bits: number[]) {
   const disk = model.disk.afterPowerLoss("everything");
-  const flip = () =>
-    disk.damage(path, (bytes) => bytes.fill((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3, (bit >> 3) + 1));
+  const flip = () => {
+    for (const bit of bits)
+      disk.damage(path, (bytes) => bytes.fill((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3, (bit >> 3) + 1));
+  };
   if (stop !== "running") flip();
   const { life, log } = await opened(model, disk);
   if (stop === "running") flip();

@@ -9,7 +9,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, withDescriptor, type Disk, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
-import { overlayPlaceholders, type Placeholder } from "../recover/corrupt-range.js";
+import { isInsidePlaceholder, overlayPlaceholders, type Placeholder } from "../recover/corrupt-range.js";
 import { isReadError, readUntilError } from "./unreadable-sectors.js";
 import { WriteBuffer } from "./write-buffer.js";
 
@@ -255,6 +255,11 @@ export class PooledFile implements DiskFile {
   addPlaceholder(placeholder: Placeholder): void {
     const others = this.#placeholders.filter(({ position }) => position !== placeholder.position);
     this.#placeholders = [...others, placeholder].sort((a, b) => a.position - b.position);
+  }
+
+  /** Whether the position is within a corrupt range, after the header of its placeholder begins. */
+  isInsidePlaceholder(position: number): boolean {
+    return this.#placeholders.length > 0 && isInsidePlaceholder(this.#placeholders, position);
   }
 
   /** Reads beyond `from` return the bytes on the disk again. */

@@ -58,7 +58,10 @@ export class VerifiedHeaderWalk {
     for (let limit = Infinity, skipped = 0; ; skipped = 2 * skipped + 1) {
       const hit = yield* offsets.findLast(source, (entry) => entry.offset <= offset, limit);
       if (hit === null) return false;
-      if ((yield* this.beginAt(hit.entry)) || (yield* unlessCorrupt(this.#reach(hit.entry))) === true) return true;
+      // A walk from within a corrupt range would miss its placeholder, and never reach the intact batches after it.
+      const isUsable = !this.segment.file.isInsidePlaceholder(hit.entry.position);
+      if (isUsable && ((yield* this.beginAt(hit.entry)) || (yield* unlessCorrupt(this.#reach(hit.entry))) === true))
+        return true;
       limit = hit.rank - skipped;
     }
   }

@@ -21,6 +21,10 @@ import type { OffsetGaps } from "../types.js";
 
 /** Many scans end after a few batches, so reads start small and grow. */
 const FIRST_READ_BYTES = 64 * 1024;
+/** How many later headers are compared with a batch after an offset gap. */
+const LOOK_AHEAD_BATCHES = 4;
+
+type Readable = Pick<DiskFile, "read">;
 
 export type ScanReason =
   "end" | "stopped" | "incomplete" | "bad-length" | "bad-magic" | "bad-checksum" | "bad-offset" | "bad-header";
@@ -95,6 +99,12 @@ export async function scanBatches(
     windowBytes = await file.read(position, window.subarray(0, Math.min(wanted, options.to - position)));
     return bytes <= windowBytes;
   };
+  const buffered: Readable = {
+    read: async (at, into) =>
+      at >= windowAt && at + into.length <= windowAt + windowBytes
+        ? window.copy(into, 0, at - windowAt)
+        : file.read(at, into),
+  };
   try {
     for (;;) {
       const left = options.to - position;
@@ -119,7 +129,7 @@ export async function scanBatches(
         const doubts = { offset: isBehindGap, epoch: known === null && header.leaderEpoch !== epoch };
         if (
           (doubts.offset || doubts.epoch) &&
-          !(await fits(file, position, header, { ...options, minOffset, epoch, doubts }))
+          !(await fits(buffered, position, header, { ...options, minOffset, epoch, doubts }))
         )
           return { position, reason: "bad-header" };
       }
@@ -169,7 +179,7 @@ export function scanSegment(segment: Segment, buffers: BufferPool, visit: Visit,
  * with the earlier batches but not with this one. Without an intact next batch, the next segment limits the epoch.
  */
 async function fits(
-  file: DiskFile,
+  file: Readable,
   position: number,
   { bytes, lastOffset, lastOffsetDelta, leaderEpoch }: BatchHeader,
   around: Pick<ScanOptions, "to" | "following" | "minOffset"> & {
@@ -183,12 +193,30 @@ async function fits(
     !around.doubts.epoch || next < 0 || around.epoch > next || (leaderEpoch >= around.epoch && leaderEpoch <= next);
   const fitsFollowing = between(around.following?.epoch ?? -1);
   if (at + window.length > around.to || (await file.read(at, window)) < window.length) return fitsFollowing;
+  const room = { first: around.minOffset + lastOffsetDelta + 1, last: lastOffset };
+  if (around.doubts.offset && (await countBeginningIn(room, file, at, around.to)) >= 2) return false;
   const next = readBatchHeader(window);
   // Even a corrupt next batch is evidence if it begins exactly where this one would end without the gap.
   if (around.doubts.offset && next.baseOffset === around.minOffset + lastOffsetDelta + 1) return false;
   if ((!around.doubts.offset || next.baseOffset > lastOffset) && between(next.leaderEpoch)) return true;
   if (next.bytes < HEADER_BYTES || at + next.bytes > around.to) return fitsFollowing;
   return fitsFollowing && !(await isIntactAt(file, { window, windowAt: at, windowBytes: window.length }, at, next));
+}
+
+/** Counts the next batches whose base offset is in the range. A single one may itself be the corrupt one. */
+async function countBeginningIn(
+  { first, last }: { readonly first: number; readonly last: number },
+  file: Readable,
+  from: number,
+  to: number,
+): Promise<number> {
+  const header = Buffer.alloc(HEADER_BYTES);
+  let count = 0;
+  for (let i = 0, at = from; i < LOOK_AHEAD_BATCHES && at + HEADER_BYTES <= to; i++, at += sizeAt(header)) {
+    if ((await file.read(at, header)) < HEADER_BYTES || sizeAt(header) < HEADER_BYTES) break;
+    if (baseOffsetAt(header) >= first && baseOffsetAt(header) <= last) count++;
+  }
+  return count;
 }
 
 interface Window {
@@ -198,7 +226,7 @@ interface Window {
 }
 
 /** Verifies a batch's checksum, reading any part beyond the buffered window in chunks. */
-async function isIntactAt(file: DiskFile, held: Window, position: number, header: BatchHeader): Promise<boolean> {
+async function isIntactAt(file: Readable, held: Window, position: number, header: BatchHeader): Promise<boolean> {
   const end = position + header.bytes;
   const heldEnd = Math.min(end, held.windowAt + held.windowBytes);
   let sum = crc32c(held.window.subarray(position + CHECKSUM_FROM - held.windowAt, heldEnd - held.windowAt));
@@ -212,6 +240,23 @@ async function isIntactAt(file: DiskFile, held: Window, position: number, header
   }
   return sum === header.crc;
 }
+
+/** Whether the batch at `position` would have a valid checksum if it had this header. */
+export const matchesChecksum = (file: DiskFile, position: number, header: Buffer): Promise<boolean> =>
+  isIntactAt(
+    file,
+    { window: header, windowAt: position, windowBytes: HEADER_BYTES },
+    position,
+    readBatchHeader(header),
+  );
+
+/** Verifies the leader epoch of a batch that follows corrupt ones. */
+export const hasFittingEpoch = (
+  file: DiskFile,
+  { position, header }: FoundBatch,
+  limits: Pick<ScanOptions, "to" | "following">,
+): Promise<boolean> =>
+  fits(file, position, header, { ...limits, minOffset: 0, epoch: -1, doubts: { offset: false, epoch: true } });
 
 /**
  * Returns the header if [position, to) is a batch with a valid checksum. Fields outside the checksum are unverified.

@@ -12,6 +12,7 @@ import {
   HEADER_BYTES,
   LOG_OVERHEAD_BYTES,
   readBatchHeader,
+  sizeAt,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
 import { assembleBatch } from "../../../protocol/records/batch-builder.js";
@@ -62,6 +63,9 @@ export function placeholderFor(
 }
 
 export const isPlaceholder = (header: BatchHeader): boolean => header.recordCount < 0;
+
+export const isInsidePlaceholder = (placeholders: readonly Placeholder[], at: number): boolean =>
+  placeholders.some(({ position, bytes }) => at > position && at < position + sizeAt(bytes));
 
 export function corruptRangeError(where: string, { base, next }: CorruptRange): LogError {
   return new LogError("corrupt-batch", `${where} is corrupt from offset ${base} to ${next}`, base);

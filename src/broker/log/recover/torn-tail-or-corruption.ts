@@ -12,18 +12,9 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
-import type { DiskFile } from "../../../platform/world/disk.js";
 import { PLACEHOLDER_BYTES } from "./corrupt-range.js";
 import { findIntactBatch, wholeBatchAt, type NextSegment, type FoundBatch } from "./batch-scan.js";
-
-export interface BadBatch {
-  readonly file: DiskFile;
-  readonly position: number;
-  /** Its expected base offset. */
-  readonly base: number;
-  /** The size of the file. */
-  readonly size: number;
-}
+import { skipCorruptBatches, type BadBatch } from "./skip-corrupt-batches.js";
 
 export interface Known {
   /** The next segment, if any. Its file was created after this one was synced. */
@@ -89,11 +80,28 @@ async function hasItsLength({ file, position, size }: BadBatch): Promise<boolean
 }
 
 /**
- * Finds the first intact batch after the invalid one. The position implied by its length field is preferred, because
- * its record data may contain bytes that look like a valid batch.
- * @returns "in-doubt" if the only candidate may have a corrupt offset
+ * Finds the first intact batch after the invalid one.
+ * @returns "in-doubt" if the only candidates may have a corrupt offset
  */
 async function findBehind(
+  buffers: BufferPool,
+  bad: BadBatch,
+  following: NextSegment | null,
+  compactedTo: number,
+): Promise<FoundBatch | "in-doubt" | null> {
+  if (bad.base < compactedTo) return searchBehind(buffers, bad, following, compactedTo);
+  const skipped = await skipCorruptBatches(bad, following);
+  if ("intact" in skipped) return skipped.intact;
+  return (
+    (await searchBehind(buffers, skipped.last, following, compactedTo)) ?? (skipped.passedWhole ? "in-doubt" : null)
+  );
+}
+
+/**
+ * Searches the bytes, where offsets cannot be counted. The position implied by the invalid batch's length field is
+ * preferred, because its record data may contain bytes that look like a valid batch.
+ */
+async function searchBehind(
   buffers: BufferPool,
   bad: BadBatch,
   following: NextSegment | null,

@@ -1,0 +1,104 @@
+/**
+ * Steps over consecutive corrupt batches of a log without offset gaps, and counts their records. The checksum does not
+ * cover base offsets, so only this count verifies the base offset of the first intact batch after them.
+ */
+import {
+  FIELD_AT,
+  HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
+  MAGIC,
+  readBatchHeader,
+  sizeAt,
+  type BatchHeader,
+} from "../../../protocol/records/batch.js";
+import type { DiskFile } from "../../../platform/world/disk.js";
+import { hasFittingEpoch, matchesChecksum, type FoundBatch, type NextSegment } from "./batch-scan.js";
+import { isPlaceholder } from "./corrupt-range.js";
+
+/** More valid checksums at unexpected offsets mean that the log has gaps after all, as Kafka's compaction leaves. */
+const MISPLACED_MAX = 8;
+/** Twice the default of `message.max.bytes`. */
+const GUESSED_MAX_BYTES = 2 * 1024 * 1024;
+
+export interface BadBatch {
+  readonly file: DiskFile;
+  readonly position: number;
+  /** Its expected base offset. */
+  readonly base: number;
+  /** The size of the file. */
+  readonly size: number;
+}
+
+/**
+ * Either the first intact batch, or the last point whose position and offset are known. `passedWhole` says whether a
+ * batch after the first had a valid checksum.
+ */
+export type Skipped = { readonly intact: FoundBatch } | { readonly last: BadBatch; readonly passedWhole: boolean };
+
+export async function skipCorruptBatches(bad: BadBatch, following: NextSegment | null): Promise<Skipped> {
+  const { file, size } = bad;
+  let last = bad;
+  let misplaced = 0;
+  for (let { position, base } = bad; ;) {
+    const restored = await restoreHeader(file, position, size);
+    if (restored === null) return { last, passedWhole: misplaced > 0 };
+    const { header, state } = restored;
+    if (state === "whole" && position > bad.position) {
+      const isInPlace = header.baseOffset === base && header.lastOffset < (following?.base ?? Infinity);
+      const found = { position, header };
+      if (isInPlace && (await hasFittingEpoch(file, found, { to: size, following }))) return { intact: found };
+      if (++misplaced > MISPLACED_MAX) return { last: bad, passedWhole: true };
+    }
+    last = { ...bad, position, base };
+    position += header.bytes;
+    base += header.lastOffsetDelta + 1;
+    if (state !== "plausible" || position === size) last = { ...bad, position, base };
+  }
+}
+
+interface Restored {
+  readonly header: BatchHeader;
+  /** "whole": valid as it is stored. "known": its extent is certain. "plausible": its length is unverified. */
+  readonly state: "whole" | "known" | "plausible";
+}
+
+/**
+ * Returns a header with the batch's true length and offset count, or null if they are unknown. The checksum identifies
+ * a flipped bit in these fields. If none was flipped, the damage is elsewhere, and the two count fields must agree.
+ */
+async function restoreHeader(file: DiskFile, position: number, size: number): Promise<Restored | null> {
+  const bytes = Buffer.alloc(HEADER_BYTES);
+  if (position + HEADER_BYTES > size || (await file.read(position, bytes)) < HEADER_BYTES) return null;
+  const header = readBatchHeader(bytes);
+  const isInFile = (one: Buffer) => sizeAt(one) >= HEADER_BYTES && position + sizeAt(one) <= size;
+  const isFramed = header.magic === MAGIC && header.lastOffsetDelta >= 0 && isInFile(bytes);
+  // A placeholder's checksum covers only its header. Garbage may have a negative record count too.
+  const alone = withField(bytes, FIELD_AT.length, HEADER_BYTES - LOG_OVERHEAD_BYTES);
+  if (isFramed && isPlaceholder(header) && (await matchesChecksum(file, position, alone)))
+    return { header, state: "known" };
+  if (isInFile(bytes) && (await matchesChecksum(file, position, bytes)))
+    return { header, state: isFramed ? "whole" : "known" };
+  const countsAgree = header.recordCount === header.lastOffsetDelta + 1;
+  for (const variant of (countsAgree ? withOtherLengths(bytes) : withEqualCounts(bytes, header)).filter(isInFile))
+    if (await matchesChecksum(file, position, variant)) return { header: readBatchHeader(variant), state: "known" };
+  return isFramed && countsAgree ? { header, state: "plausible" } : null;
+}
+
+function withField(header: Buffer, at: number, value: number): Buffer {
+  const copy = Buffer.from(header);
+  copy.writeInt32BE(value | 0, at);
+  return copy;
+}
+
+/** One bit of the length flipped. The checksum of a much longer batch would take too long for such a guess. */
+function withOtherLengths(header: Buffer): Buffer[] {
+  const length = header.readInt32BE(FIELD_AT.length);
+  return Array.from({ length: 32 }, (_, bit) => withField(header, FIELD_AT.length, length ^ (1 << bit))).filter(
+    (variant) => sizeAt(variant) <= GUESSED_MAX_BYTES,
+  );
+}
+
+const withEqualCounts = (bytes: Buffer, { recordCount, lastOffsetDelta }: BatchHeader): Buffer[] => [
+  withField(bytes, FIELD_AT.lastDelta, recordCount - 1),
+  withField(bytes, FIELD_AT.count, lastOffsetDelta + 1),
+];
