@@ -131,3 +131,24 @@ test("a marker survives a restart on the full disk, but not a reset to a lower o
   expect(log.start).toBe(2);
   expectIntact(log, 4);
 });
+
+test.each(["kill", "power"] as const)(
+  "a reset to a lower offset leaves no missing files at any point: %s",
+  async (how) => {
+    const starts = new Set<number>();
+    for (let calls = 1; calls <= 60; calls++) {
+      const { world, log: before, machine, restart } = await onFullDisk(calls);
+      machine.disk.fault({ full: false });
+      await before.resetTo(offset(20));
+      await sim.sleep(1000);
+      machine.crashAfter(calls, world, how);
+      world.own(before.resetTo(offset(2)), "resetting");
+      await sim.sleep(1000);
+      const { log } = await restart(how);
+      expect([log.end, log.repair.ranges]).toEqual([log.start, []]);
+      starts.add(log.start);
+      await sim.close();
+    }
+    expect([...starts].sort((a, b) => a - b)).toEqual([2, 20]);
+  },
+);

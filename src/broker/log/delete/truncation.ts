@@ -196,7 +196,9 @@ export class Truncation {
     const quarantined = this.#hasCorruptionFrom(this.state.start);
     await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
-    await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
+    // A lower offset must wait until the segments are gone, or recovery would report missing files before them.
+    const first = Math.max(start, this.state.start);
+    await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, first));
     this.logStart.dropSegments(); // drops any segment that was still being sealed when the start passed it
     // Delete them now: after a crash, they would appear to be part of the new log, followed by a gap.
     await this.logStart.removeDropped();
@@ -212,6 +214,8 @@ export class Truncation {
     await this.files.removeSnapshots((at) => isStale(at) && (at === start || at !== gone[0]?.base));
     await this.#removeSegments(gone, quarantined);
     await this.services.disk.syncDirectory(this.files.directory);
+    if (start < first)
+      await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
     await this.files.removeSnapshots(isStale);
     await this.files.compacted.remove(); // only after all compacted segments are gone
     this.state.forgetCompaction();
