@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { expect, test } from "vitest";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
+import { skipCorruptBatches } from "../../../src/broker/log/recover/skip-corrupt-batches.js";
+import { classifyBadBatch } from "../../../src/broker/log/recover/torn-tail-or-corruption.js";
+import type { Segment } from "../../../src/broker/log/segment.js";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
-import { FIELD_AT } from "../../../src/protocol/records/batch.js";
+import { FIELD_AT, stampBase } from "../../../src/protocol/records/batch.js";
 import { drawsFrom, type Draw } from "../../draws.js";
-import { damageIn, flipped, modelOf, STOPS, type Batch } from "./flipped-logs.js";
+import { copy, damageIn, flipped, FOLDER, modelOf, STOPS, type Batch } from "./flipped-logs.js";
+import { MemoryDisk } from "./memory-disk.js";
+import { batch as newBatch, Incarnation, openLog, synced } from "./world.js";
 
 const bitOf = ({ position }: Batch, byte: number, bit: number) => (position + byte) * 8 + bit;
 /** The low bytes of the base offset are the most frequent, because their flips give plausible values. */
@@ -72,5 +77,79 @@ test("the corrupt range of a compacted log begins at the first of two raised bas
   const { log, life } = await flipped(model, "running", first.path, bitOf(first, 7, 4), bitOf(second, 7, 4));
   log.repair.mark(second.baseOffset);
   expect((await log.repair.find())[0]?.base).toBe(before.lastOffset + 1);
+  life.kill();
+});
+
+/** A closed segment whose one-record batches have these offsets, and a second segment. */
+async function withGaps(bases: readonly number[]) {
+  const disk = new MemoryDisk();
+  const batches = [...bases, 1000].map((base) => {
+    const bytes = newBatch({ valueBytes: 200 });
+    stampBase(bytes, 0, { offset: base, epoch: 1 });
+    return Buffer.from(bytes);
+  });
+  const size = batches[0]?.length ?? 0;
+  const settings = { cleanupCompact: true, segmentBytes: bases.length * size, indexIntervalBytes: 200 };
+  const writer = new Incarnation(disk);
+  const directory = await writer.open();
+  const written = await openLog(directory, settings);
+  for (const one of batches) copy(written, one);
+  await synced(written);
+  await written.close().then(() => directory.close(-1n));
+  writer.kill();
+  const life = new Incarnation(disk);
+  const log = await openLog(await life.open(), settings);
+  const flip = (index: number, byte: number, bit: number) =>
+    disk.damage(`${FOLDER}/00000000000000000000.log`, (bytes) => {
+      const at = index * size + byte;
+      return bytes.fill((bytes[at] ?? 0) ^ (1 << bit), at, at + 1);
+    });
+  return { life, log, batches, size, flip };
+}
+
+test.each([false, true])(
+  "a read stops before raised base offsets that two of its later batches overlap, rough: %s",
+  async (roughNext) => {
+    const { life, log, batches, size, flip } = await withGaps(Array.from({ length: 40 }, (_, i) => 2 * i));
+    for (const index of [1, 2]) flip(index, 7, 4); // offsets 2 and 4 become 18 and 20
+    const options = { maxBytes: 20 * size, roughNext, upTo: log.writtenEnd, wholeFirstBatch: true };
+    const served: Buffer[] = [];
+    for (let from = 0, attempt = 0; attempt < 4; attempt++) {
+      try {
+        const lent = log.readNow(log.plan(offset(from), options));
+        served.push(Buffer.concat(lent.parts));
+        lent.release();
+        from = 1;
+      } catch (error) {
+        log.repair.mark(damageIn(error)); // the reader retries before the scan has located the range
+      }
+    }
+    expect(served.map((bytes) => bytes.length)).toEqual([batches[0]?.length]);
+    life.kill();
+  },
+);
+
+test("without a compaction mark, the last batches of a segment with gaps stay intact after a corrupt one", async () => {
+  const { life, log, size, flip } = await withGaps([0, 1, 5, 6, 9]);
+  flip(1, 100, 0);
+  const { services, segments } = log.parts.state;
+  const bad = { file: (segments[0] as Segment).file, position: size, base: 1, size: 5 * size };
+  const known = { following: { base: 10, epoch: 1 }, durable: 10, cacheIsWhole: true, compactedTo: 0 };
+  expect(await classifyBadBatch(services.buffers, bad, known)).toMatchObject({ next: 5, position: 2 * size });
+  life.kill();
+});
+
+test("guessing the length of a batch reads a bad sector in it only once more", async () => {
+  const { life, log, size } = await withGaps(Array.from({ length: 40 }, (_, i) => i));
+  const { file } = log.parts.state.segments[0] as Segment;
+  const read = file.read.bind(file);
+  let failures = 0;
+  file.read = (at, into) => {
+    if (at > 100 || at + into.length <= 100) return read(at, into);
+    failures++;
+    return read(at, into.subarray(0, 100 - at));
+  };
+  const skipped = await skipCorruptBatches({ file, position: 0, base: 0, size: 40 * size }, null);
+  expect([skipped, failures]).toMatchObject([{ intact: { position: size } }, 2]);
   life.kill();
 });

@@ -27,7 +27,11 @@ export function checkBatches(parts: readonly Uint8Array[], plan: ReadPlan, stamp
     const at = bytes.peek();
     const { header } = bytes;
     const base = header.getInt32(at) * 2 ** 32 + header.getUint32(at + 4);
-    if (base < next) break;
+    if (base < next) {
+      const raised = stamps.gaps === "corrupt" ? null : firstOverlapped(parts, stamps.first, bytes);
+      if (raised !== null && raised.position < goodBytes) [goodBytes, goodNext] = [raised.position, raised.from];
+      break;
+    }
     const position = plan.bytes - bytes.left;
     if (stamps.gaps === "expected") {
       goodBytes = position;
@@ -48,6 +52,22 @@ export function checkBatches(parts: readonly Uint8Array[], plan: ReadPlan, stamp
   }
   if (goodBytes === plan.bytes || (stamps.isRough && goodBytes > 0)) return goodBytes;
   throw new LogError("corrupt-batch", `${pathAt(plan, goodBytes)} has a corrupt batch at ${goodNext}`, goodNext);
+}
+
+/**
+ * Adjacent batches with raised base offsets confirm each other. This finds the first of them: the first batch that the
+ * next two of `rest` both overlap. A single overlapping batch may itself be the corrupt one.
+ * @returns its position, and the end offset of the batches before it
+ */
+function firstOverlapped(parts: readonly Uint8Array[], first: number, rest: Pieces) {
+  const [one, two] = [rest.takeBatch(), rest.takeBatch()];
+  if (one === null || two === null) return null;
+  const bytes = new Pieces(parts);
+  for (let position = 0, from = first, batch; (batch = bytes.takeBatch()) !== null; position += batch.size) {
+    if (batch.last >= Math.max(one.base, two.base)) return { position, from };
+    from = batch.last + 1;
+  }
+  return null;
 }
 
 function pathAt({ ranges }: ReadPlan, position: number): string {
@@ -79,6 +99,18 @@ class Pieces {
     if (bytes !== this.#viewed) this.header = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#viewed = bytes;
     return isSplit ? 0 : this.#at;
+  }
+
+  /** Skips the next batch without verifying it. @returns null if it is incomplete */
+  takeBatch(): { readonly base: number; readonly last: number; readonly size: number } | null {
+    if (this.left < HEADER_BYTES) return null;
+    const at = this.peek();
+    const base = Number(this.header.getBigInt64(at));
+    const last = base + this.header.getInt32(at + FIELD_AT.lastDelta);
+    const size = LOG_OVERHEAD_BYTES + this.header.getInt32(at + FIELD_AT.length);
+    if (size < HEADER_BYTES || size > this.left) return null;
+    this.skip(size);
+    return { base, last, size };
   }
 
   skip(count: number): void {

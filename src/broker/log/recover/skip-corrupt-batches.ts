@@ -2,7 +2,9 @@
  * Steps over consecutive corrupt batches of a log without offset gaps, and counts their records. The checksum does not
  * cover base offsets, so only this count verifies the base offset of the first intact batch after them.
  */
+import { crc32c } from "../../../platform/base/crc32c.js";
 import {
+  CHECKSUM_FROM,
   FIELD_AT,
   HEADER_BYTES,
   LOG_OVERHEAD_BYTES,
@@ -41,6 +43,8 @@ export async function skipCorruptBatches(bad: BadBatch, following: NextSegment |
   let misplaced = 0;
   for (let { position, base } = bad; ;) {
     const restored = await restoreHeader(file, position, size);
+    // The count falls short of the next segment, so the misplaced batches follow real gaps.
+    if (position === size && misplaced > 0 && base < (following?.base ?? 0)) return { last: bad, passedWhole: true };
     if (restored === null) return { last, passedWhole: misplaced > 0 };
     const { header, state } = restored;
     if (state === "whole" && position > bad.position) {
@@ -79,9 +83,28 @@ async function restoreHeader(file: DiskFile, position: number, size: number): Pr
   if (isInFile(bytes) && (await matchesChecksum(file, position, bytes)))
     return { header, state: isFramed ? "whole" : "known" };
   const countsAgree = header.recordCount === header.lastOffsetDelta + 1;
-  for (const variant of (countsAgree ? withOtherLengths(bytes) : withEqualCounts(bytes, header)).filter(isInFile))
+  if (countsAgree) {
+    const restored = await firstWithChecksum(file, position, withOtherLengths(bytes).filter(isInFile));
+    if (restored !== null) return { header: restored, state: "known" };
+    return isFramed ? { header, state: "plausible" } : null;
+  }
+  for (const variant of withEqualCounts(bytes, header).filter(isInFile))
     if (await matchesChecksum(file, position, variant)) return { header: readBatchHeader(variant), state: "known" };
-  return isFramed && countsAgree ? { header, state: "plausible" } : null;
+  return null;
+}
+
+/** Tries headers that differ only in their length with one read, because each read of a bad sector may take seconds. */
+async function firstWithChecksum(file: DiskFile, position: number, variants: Buffer[]): Promise<BatchHeader | null> {
+  const headers = variants.map((one) => readBatchHeader(one)).sort((a, b) => a.bytes - b.bytes);
+  const data = Buffer.allocUnsafe(headers.at(-1)?.bytes ?? 0);
+  const readable = data.length === 0 ? 0 : await file.read(position, data);
+  let [from, sum] = [CHECKSUM_FROM, 0];
+  for (const header of headers.filter(({ bytes }) => bytes <= readable)) {
+    sum = crc32c(data.subarray(from, header.bytes), sum);
+    if (sum === header.crc) return header;
+    from = header.bytes;
+  }
+  return null;
 }
 
 function withField(header: Buffer, at: number, value: number): Buffer {
