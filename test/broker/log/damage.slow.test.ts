@@ -173,6 +173,8 @@ describe("a corrupt log is not truncated", () => {
       }
       const { log, life } = await reopened(disk);
       await log.truncateTo(log.intact.end);
+      // Only the metadata shows that an epoch is impossible. The follower then does this (fetch-response-rules.ts).
+      if (log.lastEpoch > 9) await log.truncateTo(offset(log.endOfEpoch(epoch(9)).end));
       expect([log.intact.end, log.inspect().corruptRanges]).toEqual([log.end, []]);
       log.appendAsFollower(Buffer.concat(all.filter((one) => one.base >= log.end).map((one) => one.bytes)), {
         fetchEpoch: epoch(9),

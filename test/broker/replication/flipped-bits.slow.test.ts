@@ -79,6 +79,20 @@ test("a follower whose last batch has an epoch that its leader reaches only late
   await expectRepaired([second, third], stage.bytesOf(second));
 });
 
+test.each(["kill", "clean"] as const)(
+  "a follower fetches a batch with an impossible epoch again, even if the next batch is corrupt, after %s",
+  async (how) => {
+    stage = await DamagedCluster.make(5);
+    const [leader = 0, other = 0, follower = 0] = await stage.create(3);
+    await stage.write(...VALUES);
+    await stage.stopNode(follower, how);
+    stage.flip(follower, { batch: 2, ...FIELDS["leader epoch"] });
+    stage.flip(follower, { batch: 3, byte: 65, bit: 0 });
+    await stage.startNode(follower);
+    await expectRepaired([leader, other, follower], stage.bytesOf(leader));
+  },
+);
+
 test("the only copy leads in spite of an impossible epoch, and serves all but that batch", async () => {
   stage = await DamagedCluster.make(1);
   await stage.create(1);
