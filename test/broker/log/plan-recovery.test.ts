@@ -124,6 +124,8 @@ test("a log that may lack acknowledged records reports a loss", () => {
     -         -       unknown      -           tail|doubtful  -      -        -     true
     -         -       covered-10   -           tail|doubtful  -      no       -     true
     -         -       -            -           -              no     no       new   true
+    -         -       unknown      -           -              no     no       -     true
+    -         -       covered-10   -           -              no     no       -     true
     -         -       -            -           -              -      -        -     false
   `);
   expect(failures((one) => String(planRecovery(found(one), scanned(one)).lost) === lost(one))).toEqual([]);

@@ -322,7 +322,16 @@ describe("restarts", () => {
   test("a non-durable topic keeps its unsynced records after a failed sync", async () => {
     const disk = await syncFailed();
     const { log } = await reopened(disk, {}, false);
-    expect([log.end, log.recovery.lostBelowDurable]).toEqual([8, false]);
+    // Recovery cannot tell this log from the one in the next test.
+    expect([log.end, log.recovery.lostBelowDurable]).toEqual([8, true]);
+  });
+
+  test("a non-durable topic reports a loss if its failed disk was remounted without a reboot", async () => {
+    const disk = await syncFailed();
+    disk.damage(LOG, () => disk.afterPowerLoss("nothing").file(LOG));
+    const { log } = await reopened(disk, {}, false);
+    expect(log.end).toBeLessThan(8);
+    expect(log.recovery.lostBelowDurable).toBe(true);
   });
 
   test("unreadable data after a failed sync is reported as a loss until the next write", async () => {

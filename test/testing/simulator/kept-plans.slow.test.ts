@@ -24,6 +24,7 @@ test.each([
     "start-within-a-batch",
   ],
   ["a new leader may compact up to a high watermark that it has not sent yet", "compaction-before-any-response"],
+  ["a replica of a non-durable topic is not elected after its failed disk was remounted", "remounted-non-durable"],
   ["a node whose disk fails a sync while its broker starts says nothing more", "sync-fails-while-starting"],
   [
     "a replica that begins anew holds nothing of what was there before, though old segments waited for their removal",

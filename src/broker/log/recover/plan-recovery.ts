@@ -148,7 +148,8 @@ function isLost(found: FoundLog, { end, cut, damagedAt: corruptAt }: ScannedLog)
   if (found.markers.has(LOST) || corruptAt !== null) return true;
   if (end < (found.syncedEnd ?? found.recoveryPoint ?? 0)) return true;
   if (cut !== null && keepsUnsynced(found)) return true;
-  return !found.durable && !found.clean && !found.sameBoot; // the reboot may have lost unsynced, acknowledged records
+  // A reboot may have lost unsynced, acknowledged records without a trace, and so may remounting a failed disk.
+  return !found.durable && !found.clean && (!found.sameBoot || found.markers.has(SYNC_FAILED));
 }
 
 /** Whether a sync failed and the unsynced records are known to be unacknowledged. */
