@@ -104,7 +104,7 @@ class MutableLogState {
     this.start = this.durableStart = recovered.start;
     this.end = this.writtenEnd = this.durableEnd = recovered.end;
     this.checkedFrom = recovered.checkedFrom;
-    this.corruption = new CorruptionState(recovered.corruptRanges, recovered.unreplayedFrom, recovered.tornFrom);
+    this.corruption = new CorruptionState(recovered);
     this.compactedTo = recovered.compactedTo;
     this.epochsVersion = recovered.epochsChanged ? 1 : 0;
     this.touched = !recovered.report.clean || recovered.epochsChanged;
@@ -238,6 +238,7 @@ class MutableLogState {
   raiseStart(to: number): void {
     assert(to >= this.start && to <= this.end, "start rises, at most to end");
     this.start = to;
+    this.corruption.raiseStart(to);
     this.#trimEpochs();
     this.touched = true;
   }

@@ -307,7 +307,7 @@ export class ReplicaAssignments {
     else if (leader === null && replicas.length > 1) {
       const { lastEpoch, end } = log;
       // A torn write blocks no leader, because it is truncated if no replica can complete it.
-      const lastCorrupt = log.repair.ranges.findLast(({ base }) => base < (log.repair.tornFrom ?? Infinity));
+      const lastCorrupt = log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity));
       const previous = lastEpoch > 0 ? log.endOfEpoch((lastEpoch - 1) as Epoch) : undefined;
       const hasDiscarded = this.parts.directories.slotOf(log).online?.crash.hasDiscarded(log);
       const facts = { lastEpoch, end, lastCorrupt, previous, hasDiscarded };

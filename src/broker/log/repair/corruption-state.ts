@@ -1,5 +1,6 @@
 /** The part of a log's state that describes its corruption. Only its own methods change it. */
 import type { CorruptRange } from "../recover/corrupt-range.js";
+import type { RecoveredLog } from "../recover/recovered-log.js";
 
 class MutableCorruptionState {
   /** Whether another replica may supply the records of corrupt ranges. */
@@ -8,20 +9,25 @@ class MutableCorruptionState {
   isReplaying = false;
   /** Repaired transaction markers are missing from the transaction indexes until the replay. */
   hasUnindexedMarkers = false;
-
+  /** Ordered by offset. */
+  ranges: readonly CorruptRange[];
   /**
-   * @param ranges ordered by offset
-   * @param unreplayedFrom recovery skipped corrupt batches from this offset on, or found no snapshot of the batches
-   *   before it, so the producer state and the transaction indexes are incomplete until a repair and a replay
-   * @param tornFrom ranges from this offset on were found after a power loss, and may be writes that were never
-   *   acknowledged. Null once there is no such range.
+   * Recovery skipped corrupt batches from this offset on, or found no snapshot of the batches before it, so the
+   * producer state and the transaction indexes are incomplete until a repair and a replay.
    */
-  constructor(
-    public ranges: readonly CorruptRange[],
-    public unreplayedFrom: number | null,
-    public tornFrom: number | null,
-  ) {
-    this.replace({ base: 0, next: 0 }, []);
+  unreplayedFrom: number | null;
+  /**
+   * Ranges from this offset on were found after a power loss, and may be writes that were never acknowledged. Null once
+   * there is no such range, or the log start offset has passed them all.
+   */
+  tornFrom: number | null;
+  #start = 0;
+
+  constructor(recovered: Pick<RecoveredLog, "corruptRanges" | "unreplayedFrom" | "tornFrom" | "start">) {
+    this.ranges = recovered.corruptRanges;
+    this.unreplayedFrom = recovered.unreplayedFrom;
+    this.tornFrom = recovered.tornFrom;
+    this.raiseStart(recovered.start);
   }
 
   /** Whether a retry could be appended twice, or an aborted transaction count as committed, until a repair ends. */
@@ -47,7 +53,18 @@ class MutableCorruptionState {
   replace(within: CorruptRange, found: readonly CorruptRange[]): void {
     const others = this.ranges.filter(({ base }) => base < within.base || base >= within.next);
     this.ranges = [...others, ...found].sort((a, b) => a.base - b.base);
-    if ((this.ranges.at(-1)?.base ?? -1) < (this.tornFrom ?? -1)) this.tornFrom = null;
+    this.#expireTorn();
+  }
+
+  raiseStart(to: number): void {
+    this.#start = to;
+    this.#expireTorn();
+  }
+
+  /** Deleted offsets are never repaired, and the records appended after them must not be mistaken for a torn write. */
+  #expireTorn(): void {
+    const from = this.tornFrom ?? Infinity;
+    if (!this.ranges.some(({ base, next }) => base >= from && next > this.#start)) this.tornFrom = null;
   }
 
   truncate(end: number): void {

@@ -92,8 +92,9 @@ export class LogRepair {
 
   /** The first corrupt offset that may be a torn write. Such a log must be repaired or truncated before it leads. */
   get tornFrom(): number | null {
-    const { ranges, tornFrom } = this.parts.state.corruption;
-    return tornFrom === null ? null : (ranges.find(({ base }) => base >= tornFrom)?.base ?? null);
+    const { corruption, start } = this.parts.state;
+    const torn = this.ranges.find(({ base }) => base >= (corruption.tornFrom ?? Infinity));
+    return torn === undefined ? null : Math.max(torn.base, start);
   }
 
   /** If the file with the log start offset is missing, the end of its offsets. */

@@ -369,6 +369,17 @@ describe("a hole that is found after a power loss", () => {
     await expectIdentical(ids, stage.bytesOf(a));
   });
 
+  test.each([7, 9])("blocks no leader if it is below the log start offset %i", async (start) => {
+    const { ids } = await written([], 1 << 20);
+    await stage.until("all are committed", () => ids.every((id) => replicaOn(id)?.highWatermark === 9));
+    // Without a roll, as for a log without producers: the segment stays, although all its records are deleted.
+    for (const id of ids) await stage.run(async () => replicaOn(id)?.log.repair.parts.logStart.raise(start));
+    await afterPowerLoss(ids, () => 6);
+    await stage.write("next");
+    expect(await offsets()).toEqual([...ALL, 9].slice(start));
+    await stage.inSync(ids.length);
+  });
+
   test("is truncated by the only replica", async () => {
     stage = await DamagedCluster.make(1);
     const [id = 0] = await stage.create(1, [["internal.segment.bytes", `${1 << 20}`]]);
