@@ -54,6 +54,8 @@ export class LogRepair {
   readonly #rewrites = new Semaphore(1);
   /** The log's end at the last call of `age`. */
   #agedEnd = 0;
+  /** The end of the oldest files that recovery found missing, until the repair has finished. */
+  #unscannedEnd: number | null;
 
   constructor(
     readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart },
@@ -61,6 +63,7 @@ export class LogRepair {
     readonly topicId: Uuid,
   ) {
     this.#marks = new CorruptionMarks(parts);
+    this.#unscannedEnd = this.missingOldestEnd;
   }
 
   /** The corrupt ranges that are not wholly below the log start offset. */
@@ -112,10 +115,13 @@ export class LogRepair {
     );
   }
 
-  /** Whether a leader epoch that is unknown may have begun in a range that recovery skipped, and that ends here. */
+  /**
+   * Whether a leader epoch that is unknown may have begun in a range that recovery skipped, and that ends here. A
+   * snapshot after missing files has their producers, but the epoch checkpoint may be lost or outdated.
+   */
   mayHideEpoch(end: number): boolean {
-    const { ranges, unreplayedFrom } = this.parts.state.corruption;
-    return unreplayedFrom !== null && ranges.some(({ next }) => next === end);
+    const isSkipped = this.lacksProducers || end <= (this.#unscannedEnd ?? -1);
+    return isSkipped && this.ranges.some(({ next }) => next === end);
   }
 
   /** Whether the corrupt range at this offset has its full extent. */
@@ -270,6 +276,7 @@ export class LogRepair {
 
   /** Lets the next startup trust the log again, unless a repair is still needed. */
   finish(): Promise<void> {
+    if (!this.isNeeded) this.#unscannedEnd = null;
     return this.#marks.clear(() => !this.isNeeded);
   }
 

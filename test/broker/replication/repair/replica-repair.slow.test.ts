@@ -339,6 +339,29 @@ describe.each([0x00, 0x01, 0xff])("a raised base offset before a header that is 
   });
 });
 
+test.each([1024, 1 << 20])(
+  "a leader without its oldest files and leader epochs takes the records from the others; segments of %i bytes",
+  async (segmentBytes) => {
+    const { a, ids } = await written([["min.insync.replicas", "1"]], segmentBytes);
+    await whileStopped(a, () => undefined);
+    await stage.inSync(ids.length);
+    await stage.write(VALUE, VALUE);
+    const leader = stage.partition().leader ?? a;
+    const others = ids.filter((id) => id !== leader);
+    await stage.until("all are synced", () => ids.every((id) => stage.bytesOf(id).length > 11 * 460));
+    const bytes = stage.bytesOf(leader);
+    const log = replicaOn(leader)?.log;
+    const bases = log?.segments.map(({ base }) => base) ?? [];
+    log?.repair.parts.appender.roll(); // no later batch tells an epoch, and a snapshot has the producers
+    for (const id of [...others, leader]) await stage.stopNode(id, "clean");
+    stage.cluster.node(leader).machine.disk.tree.unlink("/data/t-0/leader-epoch-checkpoint");
+    remove(leader, ...bases);
+    for (const id of [...others, leader]) await stage.startNode(id);
+    await expectIdentical(ids, bytes);
+    expect(await offsets()).toEqual([...ALL, 9, 10]);
+  },
+);
+
 describe("a hole that is found after a power loss", () => {
   async function afterPowerLoss(ids: readonly number[], holeAt: (index: number) => number): Promise<void> {
     for (const id of ids) Object.assign(stage.cluster.node(id), { wanted: false }).machine.powerLoss("none");
@@ -373,7 +396,8 @@ describe("a hole that is found after a power loss", () => {
     const { ids } = await written([], 1 << 20);
     await stage.until("all are committed", () => ids.every((id) => replicaOn(id)?.highWatermark === 9));
     // Without a roll, as for a log without producers: the segment stays, although all its records are deleted.
-    for (const id of ids) await stage.run(async () => replicaOn(id)?.log.repair.parts.logStart.raise(start));
+    for (const id of ids.toReversed())
+      await stage.run(async () => replicaOn(id)?.log.repair.parts.logStart.raise(start));
     await afterPowerLoss(ids, () => 6);
     await stage.write("next");
     expect(await offsets()).toEqual([...ALL, 9].slice(start));
