@@ -53,7 +53,7 @@ export async function saveResumePoint(log: LogState, files: DerivedFiles, point:
     { name: segmentName(point.offset, "snapshot"), bytes: point.snapshot },
   ];
   await files.removeSnapshots((at) => at === point.offset); // it may be a hard link
-  files.writeSnapshot(point.offset, written, log.segments);
+  files.writeSnapshot(point.offset, written, log);
   for (const { name } of written) await syncDerivedFile(disk, files.path(name));
   await disk.syncDirectory(files.directory);
 }

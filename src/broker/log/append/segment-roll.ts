@@ -28,7 +28,7 @@ export function needsRoll({ active: segment, settings, services }: LogState, hea
 
 /** Writes the files of a roll. May be retried after a "full" error. @throws DiskFault */
 export function writeRoll({ services, state, files }: Parts, roll: QueuedRoll): void {
-  if (roll.files.length > 0) files.writeSnapshot(roll.segment.base, roll.files, state.segments);
+  if (roll.files.length > 0) files.writeSnapshot(roll.segment.base, roll.files, state);
   files.markIfGapless(state);
   services.indexes.write(roll.sealed);
   services.files.create(roll.segment.file);

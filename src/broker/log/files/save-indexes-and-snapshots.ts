@@ -80,10 +80,10 @@ export class LogSaver {
   }
 
   #writeSnapshot(): void {
-    const { end, producers, segments, corruption } = this.state;
+    const { end, producers, corruption } = this.state;
     // The snapshot would lack the corrupt batches, and would be trusted once they are repaired.
     if (corruption.unreplayedFrom !== null) return;
-    this.files.writeSnapshot(end, snapshotFiles(end, producers), segments);
+    this.files.writeSnapshot(end, snapshotFiles(end, producers), this.state);
     producers.expiredCount = 0;
   }
 }

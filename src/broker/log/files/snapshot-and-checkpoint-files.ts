@@ -8,7 +8,6 @@ import type { LogState } from "../log-state.js";
 import { EPOCH_CHECKPOINT, GAPLESS, SEGMENT_KINDS, segmentName } from "./file-names.js";
 import { encodeBatches, encodeSnapshot } from "../producers/producer-snapshot.js";
 import type { Producers } from "../producers/producer-state.js";
-import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { writeSmallFile } from "./small-files.js";
 import { segmentOf } from "../read/find-batch.js";
@@ -62,13 +61,19 @@ export class DerivedFiles {
   }
 
   /** Writes a producer snapshot without syncing it, and removes old snapshots. */
-  writeSnapshot(at: number, files: readonly DerivedFile[], segments: readonly Segment[]): void {
+  writeSnapshot(
+    at: number,
+    files: readonly DerivedFile[],
+    { segments, start }: Pick<LogState, "segments" | "start">,
+  ): void {
     for (const file of files) writeSmallFile(this.#services.disk, this.path(file.name), file.bytes);
     if (!this.#snapshots.includes(at)) this.#snapshots.push(at);
     this.#snapshots.sort((a, b) => a - b);
     // Snapshots below the first segment are removed with the files of their segments (delete/log-start.ts).
     const isBetween = (one: number) => one > (segments[segmentOf(segments, one)]?.base ?? 0);
-    const between = this.#snapshots.filter((one) => one !== at && isBetween(one));
+    // This one may replace corrupt batches that were deleted (repair/deleted-producers.ts).
+    const belowStart = this.#snapshots.findLast((one) => one <= start);
+    const between = this.#snapshots.filter((one) => one !== at && one !== belowStart && isBetween(one));
     this.#services.world.own(
       this.#remove(between.slice(0, Math.max(0, between.length - BETWEEN_MAX + 1))),
       "removing old producer snapshots",

@@ -34,10 +34,12 @@ export async function producersAt(log: LogState, files: DerivedFiles, at: number
 export async function rewindProducers(log: LogState, at: number): Promise<Producers> {
   log.checkOpen();
   const rewound = new Producers();
+  // A transaction may have ended in a batch that recovery skipped. If it has not, its next batch opens it again.
+  const keepsOpen = at <= (log.corruption.unreplayedFrom ?? Infinity);
   rewound.expiredBelow = Math.min(at, log.producers.expiredBelow);
   await log.services.world.slices.forEach("loading producers", log.producers.entries(), ([id, now]) => {
     const batches = now.batches.filter(({ lastOffset }) => lastOffset < at);
-    const openSince = now.openSince !== null && now.openSince < at ? now.openSince : null;
+    const openSince = keepsOpen && now.openSince !== null && now.openSince < at ? now.openSince : null;
     const hasOnlyMarker = now.batches.length === 0;
     if (batches.length > 0 || openSince !== null || hasOnlyMarker) rewound.restore(id, { ...now, batches, openSince });
   });

@@ -222,7 +222,9 @@ class Recovery {
     const { directory, nowMs, settings } = this.options;
     const log = { directory, snapshots: this.#snapshots, segments: this.#segments, upTo: this.#end };
     const at = { ...log, nowMs, producerExpirationMs: settings.producerExpirationMs };
-    const known = { lacksBase: this.#lacksBase, isAhead: from > this.#end };
+    // A repair replaces corrupt batches below the log start offset with empty ones, and a snapshot.
+    const hasScannedDeleted = from < (this.options.start ?? 0) && this.#snapshots.some((one) => one > from);
+    const known = { lacksBase: this.#lacksBase || hasScannedDeleted, isAhead: from > this.#end };
     this.#producers = await completeProducers(this.services, at, this.#producers, known);
   }
 

@@ -20,11 +20,14 @@ export async function repairSnapshot(state: LogState, files: DerivedFiles, offse
   const index = segmentOf(segments, offset);
   const upTo = segments[index]?.base;
   if (upTo === undefined || segments[index - 1]?.indexed !== true) return;
+  // It would lack the skipped batches, and be trusted in place of another replica's state.
+  const { mayBeRepaired, unreplayedFrom } = state.corruption;
+  if (mayBeRepaired && upTo > (unreplayedFrom ?? Infinity)) return;
   const nowMs = services.world.clock.wallMs();
   if ((await loadSnapshot(services, directory, [upTo], nowMs)) !== null) return;
   const written = snapshotFiles(upTo, await producersAt(state, files, upTo));
   await files.removeSnapshots((one) => one === upTo); // it may be a hard link
-  files.writeSnapshot(upTo, written, segments);
+  files.writeSnapshot(upTo, written, state);
 }
 
 /**

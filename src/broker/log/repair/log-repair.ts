@@ -17,10 +17,10 @@ import type { LogStart } from "../delete/log-start.js";
 import { findBatchIn } from "../read/find-batch.js";
 import { nullIfCorrupt, type CorruptRange } from "../recover/corrupt-range.js";
 import { loadSnapshot } from "../recover/rebuild-producers-and-transactions.js";
-import { saveResumePoint, type ResumePoint } from "../resume-point.js";
 import type { Segment } from "../segment.js";
 import { LogError } from "../types.js";
 import { CorruptionMarks } from "./corruption-marks.js";
+import { saveDeletedProducers, type ProducerSource } from "./deleted-producers.js";
 import { findMissingEnds, findMissingFiles } from "./find-missing-files.js";
 import type { FoundCorruption } from "./locate-corruption.js";
 import { needsReplay, replayRepaired } from "./replay-repaired.js";
@@ -202,10 +202,15 @@ export class LogRepair {
   }
 
   /** Replaces the corrupt batches of the segment at `base` with those that the source supplies, and reads them back. */
-  splice(base: number, source: BatchSource): Promise<SpliceReport> {
+  splice(
+    base: number,
+    source: BatchSource,
+    producers: ProducerSource = () => Promise.resolve(null),
+  ): Promise<SpliceReport> {
     return this.#rewrite(this.#marks.segmentAt(base), async (rewrite, found) => {
       await rewrite.reserveName();
-      const { segment, unfilled, ...fetched } = await new Splice(rewrite, source).run(found);
+      const saveProducers = (at: number) => saveDeletedProducers(this.parts, at, producers, rewrite.check);
+      const { segment, unfilled, ...fetched } = await new Splice(rewrite, source, saveProducers).run(found);
       const left = await this.#marks.scan(segment, this.#guard(segment));
       return { ...fetched, isReadable: left.reduce((sum, range) => sum + range.next - range.base, 0) <= unfilled };
     });
@@ -246,21 +251,15 @@ export class LogRepair {
     return this.parts.state.corruption.unreplayedFrom !== null;
   }
 
-  /** The log's first offset, if batches before it were deleted, and the replay has no snapshot to begin with. */
-  async missingSnapshot(): Promise<number | null> {
+  /** Saves a snapshot for the replay to begin with, if batches were deleted and there is none. */
+  async restoreSnapshot(source: ProducerSource): Promise<void> {
     const { state, services, files } = this.parts;
-    const first = state.segments[0]?.base ?? 0;
-    if (first === 0 || !this.lacksProducers) return null;
-    const usable = files.snapshots.filter((at) => at >= first && at <= state.end);
-    return (await loadSnapshot(services, files.directory, usable, services.world.clock.wallMs())) ? null : first;
-  }
-
-  restoreSnapshot(point: ResumePoint): Promise<void> {
-    const { state, files, lane } = this.parts;
-    return lane.run(() => {
-      if (state.closed || state.segments[0]?.base !== point.offset) throw this.#obsolete();
-      return saveResumePoint(state, files, point);
-    });
+    const [first] = state.segments;
+    if (first === undefined || first.base === 0 || !this.lacksProducers) return;
+    const check = this.#guard(first);
+    const usable = files.snapshots.filter((at) => at >= first.base && at <= state.end);
+    if ((await loadSnapshot(services, files.directory, usable, services.world.clock.wallMs())) === null)
+      await saveDeletedProducers(this.parts, first.base, source, check);
   }
 
   /** Whether only the replay remains. */

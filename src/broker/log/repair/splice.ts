@@ -41,6 +41,8 @@ export class Splice {
   constructor(
     readonly rewrite: SegmentRewrite,
     readonly source: BatchSource,
+    /** Durably saves the producer state at an offset. */
+    readonly saveProducers: (at: number) => Promise<void>,
   ) {}
 
   async run(found: readonly FoundCorruption[]): Promise<Spliced> {
@@ -106,14 +108,16 @@ export class Splice {
     return false;
   }
 
-  /** No replica serves offsets below the log start offset, and no reader needs them. */
+  /** No replica serves offsets below the log start offset, and only the producer state depends on them. */
   async #fillDeleted(range: CorruptRange, upTo: number): Promise<void> {
     const { rewrite } = this;
     const { key, start, durableStart } = rewrite.parts.state;
     const gap = { base: Math.max(rewrite.next, range.base), next: Math.min(upTo, start) };
     // After a crash, the log would serve the empty batches in place of the records.
     if (gap.next > Math.max(gap.base, durableStart)) throw new LogError("closed", `the start of ${key} is not saved`);
-    this.#hasChanged ||= gap.base < gap.next;
+    if (gap.base >= gap.next) return;
+    await this.saveProducers(gap.next);
+    this.#hasChanged = true;
     for (const batch of emptyBatches(gap, rewrite.lastEpoch)) await rewrite.write(batch);
   }
 

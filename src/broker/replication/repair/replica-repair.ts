@@ -7,6 +7,7 @@ import { isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { LogError } from "../../log/partition-log.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
+import type { ResumePoint } from "../../log/resume-point.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
 import { awaitsAnswer, decideRepair, HANDOVER_AFTER_MS, type RepairFacts, type RepairStep } from "./decide-repair.js";
@@ -106,7 +107,7 @@ export class ReplicaRepair {
     const { replica } = this;
     const { repair } = replica.log;
     if (repair.isReplayDue) {
-      if (!(await this.#restoreProducers(sources))) return false;
+      await repair.restoreSnapshot((at) => this.#producersAt(at, sources));
       while (replica.busy) await replica.idle();
       let replay = Promise.resolve();
       await replica.exclusively(() => (replay = repair.replay()).catch(() => undefined));
@@ -121,26 +122,30 @@ export class ReplicaRepair {
     return isImproved;
   }
 
-  /** Only a snapshot knows the producers of deleted batches, which may still retry. @returns false to wait */
-  async #restoreProducers(sources: RepairSources): Promise<boolean> {
+  /** Only a snapshot knows the producers of deleted batches. @throws LogError "closed" to wait for a replica */
+  async #producersAt(at: number, sources: RepairSources): Promise<ResumePoint | null> {
     const { replica, world } = this;
     const { topic, partition, log } = replica;
-    const at = await log.repair.missingSnapshot();
-    if (at === null) return true;
     const point = await sources.producers(at);
-    if (typeof point !== "string") return log.repair.restoreSnapshot(point).then(() => true);
     const nowMs = world.clock.nowMs();
     this.#askedSinceMs = sources.parts.partition.leader === null ? null : (this.#askedSinceMs ?? nowMs);
-    if (point === "silent" && nowMs - (this.#askedSinceMs ?? nowMs) < HANDOVER_AFTER_MS) return false;
+    if (point === "silent" && nowMs - (this.#askedSinceMs ?? nowMs) < HANDOVER_AFTER_MS)
+      throw new LogError("closed", `a replica that may have the producer state of ${log.key} has not answered`);
+    this.#askedSinceMs = null;
+    if (typeof point !== "string") return point;
     world.logger.warn({ topic, partition, offset: at }, "no replica has supplied the missing producer snapshot");
-    return true;
+    return null;
   }
 
   async #splice({ base, isMissingOldest }: CorruptSegment, sources: RepairSources): Promise<void> {
     const { replica, world, parts } = this;
     const { topic, partition, log } = replica;
     sources.used.clear();
-    const report = await log.repair.splice(base, (range) => sources.batches(range, isMissingOldest));
+    const report = await log.repair.splice(
+      base,
+      (range) => sources.batches(range, isMissingOldest),
+      (at) => this.#producersAt(at, sources),
+    );
     if (!report.isReadable) return this.#fail("unreadable");
     if (report.fetched === null) return;
     const [{ base: from, next: to }, bytes, used] = [report.fetched, report.fetchedBytes, [...sources.used]];
