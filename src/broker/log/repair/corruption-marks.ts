@@ -40,10 +40,14 @@ export class CorruptionMarks {
       : null;
   }
 
-  /** The segments with corrupt ranges that are not deleted, oldest first. */
+  /**
+   * The segments with corrupt ranges that are not deleted, oldest first. The active segment counts even if its records
+   * are deleted: the next batch would be appended behind the corruption, and an append starts no repair.
+   */
   get segments(): readonly Segment[] {
     const { corruption, start } = this.parts.state;
-    return [...new Set(corruption.ranges.map(({ base }) => this.segmentAt(base)))].filter(({ next }) => next > start);
+    const isKept = ({ next, sealed, file }: Segment) => next > start || !(sealed || file.isMissing);
+    return [...new Set(corruption.ranges.map(({ base }) => this.segmentAt(base)))].filter(isKept);
   }
 
   /** @returns false if the offset was already marked */
