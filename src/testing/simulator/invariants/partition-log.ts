@@ -226,7 +226,7 @@ export const committedKept: Invariant = {
           continue;
         // The fault does not know the batches that compaction had removed from the damaged files.
         if (facts.compacted && fact.base >= replica.end && precedesLoss(replica.damage, fact)) continue;
-        // The probe does not count journaled batches that directly follow damaged bytes as durable.
+        // The probe does not count journaled batches beyond the end of a shortened file as durable.
         if (replica.damage !== null && replica.holds(fact)) continue;
         const has = replica.batchAt(fact.base, view);
         return violate(

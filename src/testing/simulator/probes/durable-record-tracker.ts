@@ -112,7 +112,10 @@ export class RecordFile<R> {
   /** Marks journaled records as durable, if they are contiguous with the durable records and match the file's bytes. */
   journaled({ position, bytes }: Redo): void {
     const end = position + bytes.length;
-    if (position > this.#endOf(this.durable) || !bytes.equals(this.content.peek().subarray(position, end))) return;
+    // Corrupt bytes may lie between the durable records and the next one.
+    const nextAt = Math.min(this.written[this.durable.length]?.at ?? 0, this.content.durableSize);
+    if (position > Math.max(this.#endOf(this.durable), nextAt)) return;
+    if (!bytes.equals(this.content.peek().subarray(position, end))) return;
     for (const next of this.written.slice(this.durable.length)) if (next.end <= end) this.durable.push(next);
   }
 
