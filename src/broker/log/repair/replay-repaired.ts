@@ -98,7 +98,7 @@ async function replayTransactions({ state, services }: CompactionParts, segment:
     if (ended !== null) replay.onAborted?.(ended);
     return true;
   });
-  // The active segment stays even if all its records are deleted. Nothing repairs them, and no read needs their aborts.
+  // The active segment stays even if all its records are deleted and its file is missing. No read needs their aborts.
   if (segment.next <= state.start) return;
   if (reason !== "end" || (mustReachNext(state, segment) && next < segment.next))
     throw new LogError("corrupt-batch", `${segment.file.path} has a corrupt batch at ${next}`, next);
