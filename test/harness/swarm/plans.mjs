@@ -7,7 +7,7 @@ export const ROOT = resolve(import.meta.dirname, "../../..");
 export const REGRESSIONS = join(ROOT, "test/testing/simulator/plans");
 export const KNOWN_FAILURES = join(ROOT, "test/testing/simulator/known-failures");
 /** How many fixed plans of each kind the gate plays. */
-export const FIXED = { narrow: 74, full: 15, tiered: 6 };
+export const FIXED = { narrow: 77, full: 15, tiered: 6 };
 const ON_ZOOKEEPER_EVERY = 8;
 
 /** Loads a module of the built simulator. */

@@ -232,7 +232,7 @@ export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",
   says: "Records are deleted before their retention expires only if they are committed and free disk space is near the reserve. Early deletion never applies to internal topics, compacted topics, or topics configured with `keep`.",
-  watch(run, { diskSpace, brokers }, violate) {
+  watch(run, { diskSpace, brokers, clients }, violate) {
     const { topics, settings } = run.plan;
     if (BROKER_RETENTION.some((name) => name in settings)) return;
     const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
@@ -253,8 +253,14 @@ export const pressureSpares: Invariant = {
      * Partition → the highest log start offset of any replica. Other replicas adopt it regardless of their free space.
      */
     const highest = new Map<object, number>();
+    /** Partition → the highest offset of a DeleteRecords request. */
+    const asked = new Map<string, number>();
+    clients.onDeleteAsked.on(({ topic, partition, start }) => {
+      const name = `${topic}-${partition}`;
+      asked.set(name, Math.max(start, asked.get(name) ?? 0));
+    });
     brokers.onMark.on(({ replica, row, before }) => {
-      if (row.start <= (before?.start ?? 0)) return;
+      if (row.start <= Math.max(before?.start ?? 0, asked.get(`${row.topic}-${row.partition}`) ?? 0)) return;
       const known = highest.get(replica.facts) ?? 0;
       highest.set(replica.facts, Math.max(known, row.start));
       const why = wrong(replica, row.start, before !== null && row.start > known);

@@ -7,23 +7,25 @@ import { DATA } from "../cluster/node.js";
 import { logUniform } from "../faults/injector-interface.js";
 import { FILE_DAMAGE_KINDS } from "../faults/injector-registry.js";
 import { withScrub } from "./random-file-damage.js";
-import { drawSettings, drawTopicConfigs } from "./random-settings.js";
-import { drawTiering, drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
-import { ACCOUNTS, drawPace } from "./random-transactions.js";
-import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan-schema.js";
+import { drawTiering, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
+import { damagedDeletions, damagedTable } from "./narrow-damage-profiles.js";
+import {
+  fault,
+  IDS,
+  load,
+  type Profile,
+  READY_MS,
+  swarm,
+  TOPIC,
+  withBank,
+  withConfigs,
+  withRetention,
+} from "./narrow-plan-parts.js";
+import type { Plan } from "./plan-schema.js";
 
-const IDS: readonly number[] = [1, 2, 3];
-const TOPIC = "t1";
-/** The cluster is bootstrapped and the clients are running by then. */
-const READY_MS = 5_000;
 /** The time allowed for recovery on fast hardware. */
 const RECOVERY_MS = 15_000;
 const RESTARTS: readonly string[] = ["kill", "power-loss", "controlled-stop"];
-
-type Profile = (
-  seeded: SeededRandom,
-) => Pick<Plan, "topics" | "clients" | "faults"> &
-  Partial<Omit<Plan, "phases">> & { readonly phases?: Partial<Plan["phases"]> };
 
 const PROFILES = {
   crashes: (seeded) => swarm(seeded, ["kill", "power-loss", "kill-at-call"]),
@@ -146,6 +148,10 @@ const PROFILES = {
       phases: { healedMs: 5_000 + Math.round(1.25 * transferMs) },
     };
   },
+
+  "damaged-deletions": damagedDeletions,
+  "damaged-table": damagedTable,
+  "tiered-damage": damagedDeletions,
 
   /** Each node is suspended in turn, so that the group coordinator is affected too. */
   suspend: (seeded) => {
@@ -282,26 +288,6 @@ function profileOf(seed: string): NarrowProfile {
   return NARROW_PROFILES[number % NARROW_PROFILES.length] ?? SeededRandom.from(seed).pick(NARROW_PROFILES);
 }
 
-/** Random settings, and 20 s of overlapping faults. */
-function swarm(seeded: SeededRandom, kinds: readonly string[]): ReturnType<Profile> {
-  const partitions = 1 + seeded.below(4);
-  const faultsMs = 20_000;
-  const { topics, clients } = load(partitions, {
-    everyMs: 70 * partitions,
-    steady: false,
-    recordsPerBatch: seeded.pick([1, 3, 10]),
-    recordBytes: seeded.pick([20, 100, 600]),
-    requestTimeoutMs: seeded.pick([1_500, 5_000]),
-  });
-  return {
-    topics: topics.map((topic) => ({ ...topic, configs: drawTopicConfigs(seeded.fork("topic"), 0) })),
-    clients,
-    settings: drawSettings(seeded.fork("settings")),
-    faults: drawTimes(seeded.fork("faults"), seeded.shuffled(kinds), { ids: IDS, faultsMs, everyMs: 1_500 }),
-    phases: { faultsMs, healedMs: 60_000 },
-  };
-}
-
 /**
  * Nodes pause and shut down, while leaders are elected and reassigned under writes with acks=1. The links are so
  * slow that metadata overtakes records, and a successor often lacks the newest batch.
@@ -328,38 +314,6 @@ function plannedChanges(seeded: SeededRandom): ReturnType<Profile> {
   };
 }
 
-function withConfigs(plan: ReturnType<Profile>, configs: TopicPlan["configs"]): ReturnType<Profile> {
-  return { ...plan, topics: plan.topics.map((topic) => ({ ...topic, configs: { ...topic.configs, ...configs } })) };
-}
-
-/** Records expire by age or size within seconds, and the limit may change during the run. */
-function withRetention(seeded: SeededRandom, plan: ReturnType<Profile>): ReturnType<Profile> {
-  const draws = seeded.fork("retention");
-  const limits = () => {
-    const bySize = draws.chance(0.5);
-    return {
-      "retention.ms": String(bySize ? 600_000 : draws.pick([5_000, 10_000])),
-      "retention.bytes": String(bySize ? draws.pick([6_000, 12_000]) : -1),
-    };
-  };
-  const { topics } = withConfigs(plan, { "segment.ms": "1000", ...limits() });
-  const altered = draws.chance(0.5) && { altered: { atMs: READY_MS + draws.below(10_000), configs: limits() } };
-  return {
-    ...plan,
-    topics: topics.map((topic) => ({ ...topic, ...altered })),
-    settings: { ...plan.settings, "log.retention.check.interval.ms": "500" },
-  };
-}
-
-function withBank(seeded: SeededRandom, plan: ReturnType<Profile>): ReturnType<Profile> {
-  return {
-    ...plan,
-    settings: { ...plan.settings, "transaction.state.log.num.partitions": "1" },
-    topics: [{ name: ACCOUNTS, partitions: 2, replicas: 3, configs: {} }, ...plan.topics],
-    clients: [...plan.clients, { kind: "bank", name: "bank", topic: ACCOUNTS, members: 1, ...drawPace(seeded) }],
-  };
-}
-
 /**
  * The base plan for degraded brokers. Preferred leader election runs every few seconds, and must not move leadership
  * back while the fault lasts.
@@ -374,41 +328,4 @@ function degraded(seeded: SeededRandom, producer: { readonly everyMs: number }) 
     settings: { "leader.imbalance.check.interval.seconds": "2" },
     ...(seeded.chance(0.25) && ({ coordination: "zookeeper" } as const)),
   };
-}
-
-/** A producer with acks=all that never pauses, and a consumer. */
-function load(
-  partitions: number,
-  producer: Partial<ClientPlan<"producer">> & { readonly everyMs: number },
-): Pick<Plan, "topics" | "clients"> {
-  return {
-    topics: [{ name: TOPIC, partitions, replicas: 3, configs: {} }],
-    clients: [
-      {
-        kind: "producer",
-        name: "p1",
-        topic: TOPIC,
-        acks: -1,
-        idempotent: true,
-        codec: "none",
-        recordsPerBatch: 1,
-        recordBytes: 100,
-        steady: true,
-        inFlight: 5,
-        requestTimeoutMs: Math.max(5_000, 5 * producer.everyMs),
-        ...producer,
-      },
-      { kind: "reader", name: "r1", topic: TOPIC, maxWaitMs: 500, isolation: "read-uncommitted" },
-    ],
-  };
-}
-
-function fault(
-  kind: string,
-  atMs: number,
-  forMs: number,
-  nodes: readonly number[],
-  parameters: FaultPlan["with"] = {},
-): FaultPlan {
-  return { kind, atMs, forMs, nodes, with: parameters };
 }

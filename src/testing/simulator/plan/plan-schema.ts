@@ -164,6 +164,8 @@ const CLIENTS = {
     everyMs: ms(1),
     /** The settings of its topics. With `remote.log.delete.on.disable`, it also turns tiering off and on. */
     configs: optional(configs),
+    /** It only deletes records, from these topics of the plan, and has no topics of its own. */
+    trims: optional(list(topic)),
   },
   /** Each member registers and reads schemas on one broker. Requires `kontiki.schemas.listener`. */
   registrar: { members, everyMs: ms(1) },

@@ -155,7 +155,7 @@ function drawSegments(draws: SeededRandom): TopicPlan["configs"] {
   return draws.chance(0.4) ? { "segment.index.bytes": "256", "index.interval.bytes": "0" } : {};
 }
 
-function drawCompaction(draws: SeededRandom): TopicPlan["configs"] {
+export function drawCompaction(draws: SeededRandom): TopicPlan["configs"] {
   return {
     "cleanup.policy": "compact",
     "internal.segment.bytes": String(draws.pick([2_048, 16_384])),

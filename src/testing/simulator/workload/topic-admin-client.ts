@@ -25,6 +25,7 @@ import type { ClientPlan } from "../plan/plan-schema.js";
 import { ClusterView } from "./client-metadata-cache.js";
 import type { Actor, ClientProcess } from "./shared-client-context.js";
 import { outcomeIn } from "./broker-connection.js";
+import { listOffset } from "./list-offset.js";
 import { recordsOf } from "./payload.js";
 import { nextAttempt, produce } from "./single-produce-attempt.js";
 import { readAll } from "./decode-fetched-records.js";
@@ -39,6 +40,8 @@ const ASK_MS = 8_000;
 const NAMES = 3;
 const PARTITIONS_MAX = 6;
 const BATCH = 5;
+/** The most records that a client with `trims` leaves in a partition. */
+const KEPT_MAX = 12;
 const RECORD_BYTES = 60;
 const TOPIC = 2; // Kafka's config resource type
 
@@ -68,7 +71,7 @@ export class Admin implements Actor {
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"admin">,
   ) {
-    this.#names = adminTopics(plan.name);
+    this.#names = plan.trims ?? adminTopics(plan.name);
     this.#view = new ClusterView(body, this.#names);
     this.#writer = body.context.writer(body.name, { idempotent: false, perBatch: BATCH });
   }
@@ -93,6 +96,7 @@ export class Admin implements Actor {
   async #act(): Promise<void> {
     const { draws } = this.body;
     await this.#view.refresh();
+    if (this.plan.trims !== undefined) return this.#trimNearEnd(draws.pick(this.plan.trims));
     for (const name of this.#names) {
       const seen = this.#view.metadata.topic(name);
       if (seen !== null && !this.#deleted.has(seen.id) && !this.#own.has(name))
@@ -336,11 +340,19 @@ export class Admin implements Actor {
   }
 
   async #trim(name: string): Promise<void> {
-    const { draws } = this.body;
     const of = this.#pick(name);
     if (of === null) return;
-    const { partition, node } = of;
-    const offset = draws.below((this.#last.get(partition) ?? 0) + 1);
+    await this.#deleteRecords(of.partition, of.node, this.body.draws.below((this.#last.get(of.partition) ?? 0) + 1));
+  }
+
+  async #trimNearEnd(name: string): Promise<void> {
+    const of = this.#pick(name);
+    const end = of === null ? null : await listOffset(this.body, this.#view, of.partition, "latest");
+    if (of === null || end === null) return;
+    await this.#deleteRecords(of.partition, of.node, Math.max(0, end - this.body.draws.below(KEPT_MAX + 1)));
+  }
+
+  async #deleteRecords(partition: Partition, node: number, offset: number): Promise<void> {
     const work: AdminWork = { kind: "trim", partition, offset, lowWatermark: -1 };
     await this.#ask(
       work,
@@ -348,7 +360,7 @@ export class Admin implements Actor {
       DeleteRecordsResponse,
       2,
       {
-        topics: [{ name, partitions: [{ partitionIndex: partition.index, offset: BigInt(offset) }] }],
+        topics: [{ name: partition.topic, partitions: [{ partitionIndex: partition.index, offset: BigInt(offset) }] }],
         timeoutMs: ASK_MS,
       },
       (body) => {

@@ -154,7 +154,9 @@ export class Workload {
    */
   finalRead(): void {
     const { plan } = this.run;
-    const admins = plan.clients.filter((client) => client.kind === "admin").map(({ name }) => adminTopics(name));
+    const admins = plan.clients
+      .filter((client) => client.kind === "admin" && client.trims === undefined)
+      .map(({ name }) => adminTopics(name));
     const trims = admins
       .flatMap((names) => names.slice(-1))
       .filter((name) => this.oracle.observed.partitions.some(({ topic }) => topic === name));
