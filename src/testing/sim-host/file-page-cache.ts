@@ -48,6 +48,8 @@ export class FileContent {
   open = 0;
   /** Whether a sync has failed. If so, pages may be missing on disk even after a later sync succeeds. */
   hasHoles = false;
+  /** Whether the last power loss dropped unsynced bytes, but kept later ones. */
+  isTorn = false;
   /** Byte ranges on bad sectors. A range becomes readable again when it is overwritten or truncated away. */
   #unreadable: readonly { readonly from: number; readonly end: number }[] = [];
   #cache = Buffer.alloc(FIRST_CAPACITY_BYTES);
@@ -221,17 +223,20 @@ export class FileContent {
   losePower(seeded: SeededRandom, survival: Survival): number {
     this.dropAnnounced();
     let lost = 0;
+    let holeEnd = Infinity; // the first kept page after a lost one
     const reach = Math.max(this.size, this.durableSize);
     const after = withCapacity(this.#owned(), reach);
     for (const index of [...this.#dirty.keys()].sort((a, b) => a - b)) {
       const from = index * PAGE_BYTES;
       const to = Math.min(reach, from + PAGE_BYTES);
       const kept = keptOfPage(seeded, survival);
+      if (kept > 0 && lost > 0) holeEnd = Math.min(holeEnd, from);
       if (kept < PAGE_BYTES) lost++;
       const cut = Math.min(to, from + kept);
       if (cut > from) after.set(this.#cache.subarray(from, cut), from); // zeros where the cached file is shorter
     }
     const size = this.#sizeAfter(seeded, survival);
+    this.isTorn = holeEnd < size;
     after.fill(0, size);
     this.durableSize = size;
     this.size = size;

@@ -177,8 +177,7 @@ export class ProbeObserver implements Observer {
   truncated(disk: DiskIdentity, _path: string, file: FileContent): void {
     this.#at(disk, ({ raft, node }) => {
       const replica = this.probes.logs.tracked.get(file);
-      if (replica !== undefined && node.current?.broker === null)
-        this.probes.injected.truncatedInRecovery(node.id, replica.facts);
+      if (replica !== undefined && node.current?.broker === null) this.probes.injected.noteTorn(node.id, replica.facts);
       if ((replica ?? raft).truncated(file)) this.probes.onTailCut.emit(replica === undefined ? "quorum" : "partition");
     });
   }
@@ -213,6 +212,9 @@ export class ProbeObserver implements Observer {
     this.#at(disk, ({ raft, node: { id } }) => {
       raft.reread();
       this.probes.logs.reread(id);
+      // Recovery keeps a hole instead of truncating the log.
+      for (const { isTorn, facts } of this.probes.logs.replicasOf(id))
+        if (isTorn) this.probes.injected.noteTorn(id, facts);
       this.probes.raft.onDiskInvalidated.emit(raft);
     });
   }

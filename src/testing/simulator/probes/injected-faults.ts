@@ -55,8 +55,8 @@ interface Sources {
 export class InjectedFaults {
   /** The nodes that have ever stored a batch of each partition. */
   readonly #holders = new Map<PartitionBatches, Set<number>>();
-  /** The nodes whose recovery has truncated each partition. */
-  readonly #truncated = new Map<PartitionBatches, Set<number>>();
+  /** The nodes on which a power loss has left a hole in each partition, or recovery has truncated it. */
+  readonly #torn = new Map<PartitionBatches, Set<number>>();
   /** Node → its last committed registration. */
   readonly #registered = new Map<number, Registration>();
   /** By `node/topicId/index`: the last registration after which the replica was intact and in sync. */
@@ -91,8 +91,8 @@ export class InjectedFaults {
     }
   }
 
-  truncatedInRecovery(node: number, facts: PartitionBatches): void {
-    getOrInsert(this.#truncated, facts, () => new Set()).add(node);
+  noteTorn(node: number, facts: PartitionBatches): void {
+    getOrInsert(this.#torn, facts, () => new Set()).add(node);
   }
 
   /**
@@ -114,7 +114,7 @@ export class InjectedFaults {
     // A leader hands over if it has no space to fetch them again.
     if (this.deletedUnsavedBelow(node, partition) > 0) return this.#grant("lost-records", node, true);
     // A power loss can keep a later unsynced batch and drop an earlier one, which looks like corruption.
-    if (this.#had(node, ["page-lost"]) && this.#truncated.get(facts)?.has(node) === true)
+    if (this.#had(node, ["page-lost"]) && this.#torn.get(facts)?.has(node) === true)
       return this.#grant("torn-write", node, true);
     // In unsynced compacted batches, recovery cannot distinguish offset gaps from corruption.
     return this.#grant("compacted-tail", node, facts.compacted && this.#had(node, CRASHES));

@@ -179,6 +179,11 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     return first === undefined ? this.end : Math.max(first.record.base, this.durableEnd);
   }
 
+  /** Whether the last power loss left a hole in the newest segment. Older ones must have been synced. */
+  get isTorn(): boolean {
+    return this.written.at(-1)?.content.isTorn === true;
+  }
+
   /** First offset of the written log. */
   get start(): number {
     return this.written[0]?.base ?? 0;

@@ -1,5 +1,5 @@
 /** Each invariant of metadata, partitions and disks fires on what breaks it, and says nothing on the same story told soundly. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { epoch, nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../../src/controller/metadata/records.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
@@ -49,6 +49,7 @@ import { replacedLeaderSilent } from "../../../../src/testing/simulator/invarian
 import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import { handoverComplete } from "../../../../src/testing/simulator/invariants/handover.js";
 import { RunAllowances } from "../../../../src/testing/simulator/workload/data-loss-allowances.js";
+import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { batchBytes, data, id, Stage, TOPIC, VOTERS } from "./staging.js";
 
 const one = [expect.anything()];
@@ -476,6 +477,29 @@ describe("metadata", () => {
     stage.sim.tookEffect("disk-stalled", "n1");
     for (const from of [1, 2]) stage.probes.controllers.onHeartbeat.emit({ from, applied: 0n, ends: [], yields: true });
     expect(stage.violations).toEqual([expect.stringContaining("broker 2")]);
+  });
+
+  test.each([
+    ["a hole in this log", [0, 1, 1], 0, []],
+    ["a hole in another log", [0, 1, 1], 1, one],
+    ["only the end of this log", [1, 0, 0], 0, one],
+  ])("reports-explained: a loss is reported after a power loss has dropped %s", (_, keeps, partition, violations) => {
+    const stage = new Stage(reportsExplained);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    for (const node of all) stage.append(node, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1] });
+    const path = `${stage.folder(3, partition)}/00000000000000000000.log`;
+    const { disk } = stage.run.cluster.node(3).machine;
+    stage.write(3, path, disk.tree.findFile(path)?.size ?? 0, batchBytes({ offset: 1, value: "v".repeat(9_000) }));
+    stage.write(3, path, disk.tree.findFile(path)?.size ?? 0, batchBytes({ offset: 2 }));
+    // The draws decide on the directory entries, on each of the three pages, and on the length of the file.
+    const draws = [0, ...keeps.map((isKept) => 4 * isKept), 1];
+    const spy = vi.spyOn(SeededRandom.prototype, "below").mockImplementation(() => draws.shift() ?? 0);
+    disk.losePower("mixed");
+    spy.mockRestore();
+    expect(draws).toEqual([]);
+    stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, lost: [{ topicId, partition: 0 }] } });
+    expect(stage.violations).toEqual(violations);
   });
 
   test("topic-ids: used again, or a name twice", () => {
