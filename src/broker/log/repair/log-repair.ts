@@ -251,15 +251,19 @@ export class LogRepair {
     return this.parts.state.corruption.unreplayedFrom !== null;
   }
 
-  /** Saves a snapshot for the replay to begin with, if batches were deleted and there is none. */
+  /**
+   * Saves a snapshot for the replay to begin with, if batches were deleted and there is none. It must follow the
+   * deleted segments that are still in the log, because their corrupt batches are not replaced.
+   */
   async restoreSnapshot(source: ProducerSource): Promise<void> {
     const { state, services, files } = this.parts;
     const [first] = state.segments;
-    if (first === undefined || first.base === 0 || !this.lacksProducers) return;
+    const from = state.segments.find(({ next }) => next > state.start)?.base ?? state.end;
+    if (first === undefined || from === 0 || !this.lacksProducers) return;
     const check = this.#guard(first);
-    const usable = files.snapshots.filter((at) => at >= first.base && at <= state.end);
+    const usable = files.snapshots.filter((at) => at >= from && at <= state.end);
     if ((await loadSnapshot(services, files.directory, usable, services.world.clock.wallMs())) === null)
-      await saveDeletedProducers(this.parts, first.base, source, check);
+      await saveDeletedProducers(this.parts, from, source, check);
   }
 
   /** Whether only the replay remains. */
@@ -267,9 +271,14 @@ export class LogRepair {
     return this.#marks.segments.length === 0 && this.isNeeded;
   }
 
-  /** The caller must ensure that no fetched batches are appended meanwhile. */
-  replay(): Promise<void> {
-    const replay = async () => (this.isReplayDue ? replayRepaired(this.parts, this.#guard(null)) : undefined);
+  /**
+   * The caller must ensure that no fetched batches are appended meanwhile.
+   * @param start the log start offset before `restoreSnapshot`. If it has moved, that snapshot may be deleted.
+   */
+  replay(start = this.parts.state.start): Promise<void> {
+    const replay = async () => {
+      if (this.isReplayDue && this.parts.state.start === start) await replayRepaired(this.parts, this.#guard(null));
+    };
     return this.#marking(this.parts.lane.run(replay));
   }
 

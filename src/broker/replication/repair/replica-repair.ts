@@ -107,10 +107,11 @@ export class ReplicaRepair {
     const { replica } = this;
     const { repair } = replica.log;
     if (repair.isReplayDue) {
+      const { start } = replica.log;
       await repair.restoreSnapshot((at) => this.#producersAt(at, sources));
       while (replica.busy) await replica.idle();
       let replay = Promise.resolve();
-      await replica.exclusively(() => (replay = repair.replay()).catch(() => undefined));
+      await replica.exclusively(() => (replay = repair.replay(start)).catch(() => undefined));
       return replay.then(() => true);
     }
     let isImproved = false;

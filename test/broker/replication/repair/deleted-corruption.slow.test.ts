@@ -1,5 +1,6 @@
 /** The producer state includes corrupt batches that were deleted before another replica could supply them. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { writeFileAtomically } from "../../../../src/platform/world/atomic-file.js";
 import type { Incarnation } from "../../../../src/testing/simulator/cluster/node.js";
@@ -18,6 +19,20 @@ async function stopSuspect(stage: TieredStage, id: number): Promise<void> {
   await stage.until("it has stopped", () => !node.isUp);
 }
 
+/** Stops a node, and flips a bit in these batches of its first segment. */
+async function corrupt(stage: TieredStage, id: number, batches: number[]): Promise<void> {
+  await stopSuspect(stage, id);
+  const { disk } = stage.cluster.node(id).machine;
+  disk.tree.makeDurable();
+  for (const { position } of splitBatches(disk.durable(SEGMENT) as Uint8Array).spans.filter((_, i) =>
+    batches.includes(i),
+  ))
+    expect(disk.flipBit(SEGMENT, position + 65, 0)).toBe(true);
+  // As after a crash, no snapshot includes the corrupt batches.
+  for (const path of disk.durablePaths()) if (/t-0\/\d+\.(snapshot|producers)$/.test(path)) disk.tree.unlink(path);
+  disk.tree.makeDurable();
+}
+
 /** Offset 0 begins a transaction, 1 is a batch of producer 7, and 2 commits. The last two are corrupt on `id`. */
 async function corrupted(replicas: number[], id: number): Promise<TieredStage> {
   const stage = await TieredStage.make(UNTIERED, replicas);
@@ -26,14 +41,7 @@ async function corrupted(replicas: number[], id: number): Promise<TieredStage> {
   await stage.endTransaction(1n, true);
   await stage.write(2, { bytes: 10 });
   await stage.until("all is committed", () => stage.replica(id).highWatermark === 5);
-  await stopSuspect(stage, id);
-  const { disk } = stage.cluster.node(id).machine;
-  disk.tree.makeDurable();
-  for (const { position } of splitBatches(disk.durable(SEGMENT) as Uint8Array).spans.slice(1, 3))
-    expect(disk.flipBit(SEGMENT, position + 65, 0)).toBe(true);
-  // As after a crash, no snapshot includes the corrupt batches.
-  for (const path of disk.durablePaths()) if (/t-0\/\d+\.(snapshot|producers)$/.test(path)) disk.tree.unlink(path);
-  disk.tree.makeDurable();
+  await corrupt(stage, id, [1, 2]);
   return stage;
 }
 
@@ -71,4 +79,60 @@ test.each([3, 5])("the only replica keeps no transaction open whose marker was d
   await stage.deleteRecords(start);
   await repaired(stage, 1);
   expect(openOn(stage, 1)).toEqual([]);
+});
+
+test.each(["answers", "restarts"])(
+  "a follower knows a batch of its deleted active segment if the leader %s",
+  async (leader) => {
+    const stage = await TieredStage.make(UNTIERED, [1, 2]);
+    await stage.write(1, { bytes: 10 });
+    await stage.write(1, of(7));
+    await stage.write(1, { bytes: 10 });
+    await stage.until("all is committed", () => stage.replica(2).highWatermark === 3);
+    // Recovery then finds no producer, so raising the log start offset does not roll the segment.
+    await corrupt(stage, 2, [1]);
+    await stage.inSync(1);
+    await stage.deleteRecords(3);
+    stage.cluster.node(2).start();
+    if (leader === "restarts") {
+      // The repair has then sealed the segment, and must ask again.
+      await stage.until("it has rolled", () => stage.isReady(2) && stage.replica(2).log.segments.length > 1);
+      stage.cluster.node(1).machine.crash();
+      const backMs = stage.wallMs + 3_000;
+      await stage.until("the query has failed", () => stage.wallMs > backMs);
+      stage.cluster.node(1).start();
+    }
+    await repaired(stage, 2);
+    await stage.moveTo(2);
+    expect(await stage.write(1, of(7))).toBe(1);
+    // No other replica is left to supply the state again.
+    await stopSuspect(stage, 2);
+    stage.cluster.node(2).start();
+    await stage.leads(2);
+    await repaired(stage, 2);
+    expect(await stage.write(1, of(7))).toBe(1);
+  },
+);
+
+test("a follower knows a deleted batch if its log start offset moves just before the replay", async () => {
+  const stage = await TieredStage.make(UNTIERED, [1, 2]);
+  await stage.write(1, { bytes: 10 });
+  await stage.write(1, of(7));
+  await stage.write(12);
+  await stage.until("all is committed", () => stage.replica(2).highWatermark === 14);
+  const [, second = 0, third = 0] = stage.replica(2).log.segments.map(({ base }) => base);
+  await corrupt(stage, 2, [1]);
+  await stage.inSync(1);
+  await stage.deleteRecords(second);
+  const spy = vi.spyOn(LogRepair.prototype, "restoreSnapshot");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(async function (this: LogRepair, source) {
+    await this.restoreSnapshot(source);
+    await this.parts.lane.run(() => this.parts.logStart.raise(third));
+  });
+  stage.cluster.node(2).start();
+  await repaired(stage, 2);
+  expect(stage.replica(2).log.start).toBe(third);
+  await stage.moveTo(2);
+  expect(await stage.write(1, of(7))).toBe(1);
 });
