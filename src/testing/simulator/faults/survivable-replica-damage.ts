@@ -4,7 +4,7 @@
  *
  * - Each damaged batch has an intact, durable copy on another replica.
  * - A compacted log is only refetched whole, so one eligible replica has no damage at all. The same applies to a topic
- *   that does not wait for fsync.
+ *   that does not wait for fsync. If both apply, a whole replica has synced its log beyond the damaged batches.
  * - Recovery cannot distinguish a damaged tail from a torn write. Only a comparison with another eligible replica
  *   reveals it, so `min.insync.replicas` is at least 2, and no other replica has damage for which it could lose its
  *   eligibility.
@@ -117,7 +117,8 @@ export class ReplicaDamageTracker {
       return areAllWhole && isDurable && minIsrOf(this.cluster, image, topic, state) >= 2;
     const isCompacted = this.isCompacted(topic);
     if ((isCompacted || !isDurable) && !(this.reassigned.has(topic) ? areAllWhole : hasWholeCopy)) return false;
-    if (isCompacted) return true;
+    // A power loss may shorten the whole replica, and it then needs the damaged one to catch up.
+    if (isCompacted) return isDurable || unharmed.some((id) => this.#hasSynced(id, topic, state, loss));
     const copies = others.map((id) => {
       const replica = isIntact(id) ? stored(this.cluster.node(id), topic, state) : null;
       const segments = replica === null ? [] : this.segmentsOf(replica, "durable");
@@ -125,6 +126,14 @@ export class ReplicaDamageTracker {
     });
     const required = this.reassigned.has(topic) ? Math.max(1, others.length) : 1;
     return loss.batches.every((batch) => copies.filter((copy) => copy.has(identityOf(batch))).length >= required);
+  }
+
+  /** Whether a replica's durable log extends past these batches, which it may have compacted. */
+  #hasSynced(id: number, topic: string, state: PartitionImage, { batches }: Loss): boolean {
+    const replica = stored(this.cluster.node(id), topic, state);
+    const segments = replica === null ? [] : this.segmentsOf(replica, "durable");
+    const newest = segments.flatMap((segment) => segment.batches).at(-1) ?? { last: -1, epoch: -1 };
+    return batches.every(({ last, epoch }) => last <= newest.last && epoch <= newest.epoch);
   }
 
   /** Whether the damaged replicas can still be repaired if this node's disk is emptied or corrupted. */
