@@ -91,6 +91,8 @@ export class Replica {
   tier: { readonly prefix: string; readonly row: TierRow } | null = null;
   /** A leader epoch in which this replica was elected for records that it has since truncated. */
   declinedEpoch = -1;
+  /** The offset at which the repair waits for the producer state of another replica, or -1. */
+  awaitedProducersAt = -1;
   /** A follower's high watermark; a leader's is in its view. */
   #mark: number;
   /** The leader's latest high watermark in this epoch, or -1 if none has arrived. It may exceed our synced end. */
@@ -236,6 +238,7 @@ export class Replica {
   /** Called when the corrupt ranges may have changed. */
   onRepairProgress(): void {
     if (this.corruptFrom === null) this.#forgetLoss();
+    if (!this.log.repair.lacksProducers) this.awaitedProducersAt = -1;
     this.notifyMoved();
   }
 

@@ -251,6 +251,13 @@ export class LogRepair {
     return this.parts.state.corruption.unreplayedFrom !== null;
   }
 
+  /** Whether recovery has seen every batch below `at`. If it skipped the log's first offset, a snapshot may be lost. */
+  hasProducersAt(at: number): boolean {
+    const { corruption, segments } = this.parts.state;
+    const { unreplayedFrom } = corruption;
+    return unreplayedFrom === null || (at <= unreplayedFrom && unreplayedFrom > (segments[0]?.base ?? 0));
+  }
+
   /**
    * Saves a snapshot for the replay to begin with, if batches were deleted and there is none. It must follow the
    * deleted segments that are still in the log, because their corrupt batches are not replaced.

@@ -102,6 +102,13 @@ export class RepairSources {
 
   /** Asks for the state of the producers that wrote below `offset`. "silent" means that a replica may still have it. */
   async producers(offset: number): Promise<ResumePoint | "silent" | "absent"> {
+    this.replica.awaitedProducersAt = offset;
+    const answer = await this.#askForProducers(offset);
+    if (answer !== "silent") this.replica.awaitedProducersAt = -1;
+    return answer;
+  }
+
+  async #askForProducers(offset: number): Promise<ResumePoint | "silent" | "absent"> {
     const { topicId, partition } = this.replica;
     const query = { topicId, partition, offset, upTo: offset, verifiesOnly: false, anchorOffset: -1 };
     let isAwaited = false;

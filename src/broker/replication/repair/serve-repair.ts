@@ -33,10 +33,16 @@ export async function serveRepair(world: World, replica: Replica, query: RepairQ
   };
 }
 
-/** Returns no records if this replica's own producer state is incomplete, or may have diverged. */
-async function readProducers({ log, highWatermark }: Replica, query: RepairQuery): Promise<Batches | null> {
+/**
+ * Returns no records if this replica may have diverged. If its own producer state is incomplete at that offset, its
+ * repair may still complete it, so it is asked again. Replicas only wait for one that needs an earlier state than they
+ * do, or none, which rules out a cycle.
+ */
+async function readProducers(replica: Replica, query: RepairQuery): Promise<Batches | null> {
+  const { log, highWatermark } = replica;
   const nothing = { isCorrupt: false, next: query.offset, records: null };
-  if (!Number.isSafeInteger(query.offset) || query.offset > highWatermark || log.repair.lacksProducers) return nothing;
+  if (!Number.isSafeInteger(query.offset) || query.offset > highWatermark) return nothing;
+  if (!log.repair.hasProducersAt(query.offset)) return replica.awaitedProducersAt < query.offset ? null : nothing;
   try {
     return { ...nothing, records: encodeResumePoint(await log.resumePoint(query.offset, { mayReplay: false })) };
   } catch (error) {

@@ -1,0 +1,53 @@
+/** A replica supplies the producer state of deleted batches although its own log is corrupt too. */
+import { expect, test } from "vitest";
+import { writeFileAtomically } from "../../../../src/platform/world/atomic-file.js";
+import { splitBatches } from "../../../../src/protocol/records/batch.js";
+import type { Incarnation } from "../../../../src/testing/simulator/cluster/node.js";
+import { TieredStage } from "../../tier/tiered-stage.js";
+
+const SEGMENT = "/data/t-0/00000000000000000000.log";
+const OFFSETS = [0, 1, 2, 3, 4, 5, 6];
+const START = 5;
+const producerOf = (offset: number) => ({ producer: { id: BigInt(10 + offset), epoch: 0, sequence: 0 }, bytes: 10 });
+
+/** Each offset has its own producer. Nodes 1 and 2 restart with one corrupt batch each, and without snapshots. */
+async function restarted(corrupt: readonly number[]): Promise<TieredStage> {
+  const stage = await TieredStage.make({ "remote.storage.enable": "false" }, [1, 2]);
+  for (const offset of OFFSETS) await stage.write(1, producerOf(offset));
+  await stage.deleteRecords(START);
+  await stage.until("both have deleted", () => stage.replica(2).log.start === START);
+  const nodes = [1, 2].map((id) => stage.cluster.node(id));
+  for (const { current } of nodes)
+    await writeFileAtomically((current as Incarnation).worlds.broker.disk, "/data/t-0/suspect", new Uint8Array(0));
+  for (const node of nodes) node.stop();
+  await stage.until("they have stopped", () => nodes.every(({ isUp }) => !isUp));
+  for (const [i, node] of nodes.entries()) {
+    const { disk } = node.machine;
+    disk.tree.makeDurable();
+    const { position = 0 } = splitBatches(disk.durable(SEGMENT) as Uint8Array).spans[corrupt[i] ?? 0] ?? {};
+    expect(disk.flipBit(SEGMENT, position + 65, 0)).toBe(true);
+    for (const path of disk.durablePaths()) if (/t-0\/\d+\.(snapshot|producers)$/.test(path)) disk.tree.unlink(path);
+    disk.tree.makeDurable();
+    node.start();
+  }
+  await stage.until("both are repaired", () =>
+    nodes.every(({ id }) => stage.isReady(id) && !stage.replica(id).log.repair.isNeeded),
+  );
+  return stage;
+}
+
+test.each([
+  [1, 3],
+  [3, 1],
+  [1, 2],
+  [1, 5],
+  [5, 1],
+])("both replicas know all producers if they lack the batches %i and %i", async (...corrupt) => {
+  const stage = await restarted(corrupt);
+  for (const id of [1, 2]) expect([...stage.replica(id).log.producers()], `node ${id}`).toHaveLength(OFFSETS.length);
+});
+
+test("replicas that lack the same deleted batch do not wait for each other", async () => {
+  const stage = await restarted([1, 1]);
+  expect(stage.sim.nowMs).toBeLessThan(9_000);
+});
