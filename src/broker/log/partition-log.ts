@@ -53,7 +53,7 @@ import { ReadPlanner } from "./read/read-planner.js";
 import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
 import { LogRepair } from "./repair/log-repair.js";
 import type { RecoveredLog } from "./recover/recovered-log.js";
-import { resumePointAt, type ResumeOptions, type ResumePoint } from "./resume-point.js";
+import { completePointAt, resumePointAt, type ResumeOptions, type ResumePoint } from "./resume-point.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
 import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
@@ -441,7 +441,7 @@ export class PartitionLog implements CheckpointedLog {
       this.repair.age();
       const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
       if (active.bytes > 0 && ageMs > settings.segmentMs && !diskSpace.isFull) this.#appender.roll();
-      if (settings.cleanupDelete && this.#state.tiered === null)
+      if (settings.cleanupDelete && this.#state.tiered === null && !this.repair.holdsStart)
         await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
       if (this.#writer.isFree && !diskSpace.isFull) await unlessExhausted(() => this.#saver.saveIndexes());
@@ -473,9 +473,14 @@ export class PartitionLog implements CheckpointedLog {
     return this.#lane.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
   }
 
-  /** The state that replaces the records below `at`. May read a whole segment. @throws LogError "closed" */
+  /**
+   * The state that replaces the records below `at`. May read a whole segment.
+   * @throws AwaitsRepair if it is incomplete and may still be repaired, LogError "closed"
+   */
   resumePoint(at: number, options?: ResumeOptions): Promise<ResumePoint> {
-    return resumePointAt(this.#state, this.parts.files, at, options);
+    const isIncomplete =
+      !this.repair.hasProducersAt(at) && (this.repair.isExpected || options?.mustBeComplete === true);
+    return (isIncomplete ? completePointAt : resumePointAt)(this.#state, this.parts.files, at, options);
   }
 
   /** Empties the log, and continues with another replica's state. */

@@ -6,8 +6,10 @@ import { syncDerivedFile } from "./files/small-files.js";
 import type { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
 import { type EpochStart, LeaderEpochCache } from "./leader-epoch-cache.js";
 import type { LogState } from "./log-state.js";
-import { encodeBatches, encodeSnapshot } from "./producers/producer-snapshot.js";
-import { forAnotherClock, producersAt, rewindProducers } from "./producers/producers-at.js";
+import { encodeBatches, encodeSnapshot, readProducers } from "./producers/producer-snapshot.js";
+import type { Producers } from "./producers/producer-state.js";
+import { forAnotherClock, producersAt, rewind, rewindProducers, savedProducersAt } from "./producers/producers-at.js";
+import { AwaitsRepair } from "./types.js";
 
 export interface ResumePoint {
   readonly offset: number;
@@ -28,6 +30,8 @@ export function withoutProducers(offset: number, epochs: readonly EpochStart[] =
 export interface ResumeOptions {
   /** If false, and there is no snapshot at the offset, the state is derived from memory instead of the batches. */
   readonly mayReplay: boolean;
+  /** Rejects an incomplete state even if no repair is expected. */
+  readonly mustBeComplete?: boolean;
 }
 
 /** @throws LogError "closed" */
@@ -37,10 +41,35 @@ export async function resumePointAt(
   offset: number,
   { mayReplay }: ResumeOptions = { mayReplay: true },
 ): Promise<ResumePoint> {
-  const epochs = log.epochs.entries.filter(({ start }) => start < offset);
   const own = await (mayReplay || files.hasSnapshot(offset)
     ? producersAt(log, files, offset)
     : rewindProducers(log, offset));
+  return pointOf(log, offset, own);
+}
+
+/**
+ * A point for another replica or the bucket, which will trust it.
+ * @throws AwaitsRepair if this log lacks the state, LogError "closed"
+ */
+export async function completePointAt(log: LogState, files: DerivedFiles, offset: number): Promise<ResumePoint> {
+  const saved = await savedProducersAt(log, files, offset);
+  if (saved === null) throw new AwaitsRepair(log.key);
+  return pointOf(log, offset, saved);
+}
+
+/** Derives a point from a later one. @returns null if that has no producer state */
+export async function rewindPoint(log: LogState, later: ResumePoint, offset: number): Promise<ResumePoint | null> {
+  const { clock, slices } = log.services.world;
+  const slice = slices.task("loading producers");
+  const steps = readProducers(later.snapshot, later.producers, clock.wallMs());
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) if (slice.isOver()) await slice.next();
+  if (step.value === null) return null;
+  return later.offset === offset ? later : pointOf(log, offset, await rewind(log, step.value, offset, true));
+}
+
+async function pointOf(log: LogState, offset: number, own: Producers): Promise<ResumePoint> {
+  const epochs = log.epochs.entries.filter(({ start }) => start < offset);
   const state = await forAnotherClock(log, own);
   return { offset, epochs, snapshot: encodeSnapshot(state), producers: encodeBatches(state) };
 }

@@ -322,10 +322,11 @@ class PressedDisk {
       .map((replica) => ({ replica, segments: replica.log.segments, upTo: replica.lastStable }));
   }
 
-  #yields({ topic, rules, tier }: Replica): boolean {
+  #yields({ topic, rules, tier, log }: Replica): boolean {
     const { coordination, defaults } = this.parts;
     return (
       tier === null &&
+      !log.repair.holdsStart &&
       yieldsToPressure(rules.log) &&
       !isInternalTopic(topic) &&
       topicSettingText(coordination.image, topic, UNDER_PRESSURE, defaults) === "delete"

@@ -122,7 +122,7 @@ export class TieredPartition implements LedPartition {
 
   checkRetention(): void {
     const leader = this.#currentLeader();
-    if (leader !== null) this.jobs.start("expire", () => leader.expire());
+    if (leader !== null && !this.replica.log.repair.holdsStart) this.jobs.start("expire", () => leader.expire());
   }
 
   async commitStart(start: number, timeoutMs: number): Promise<boolean> {

@@ -5,6 +5,7 @@ import { offset } from "../../platform/base/branded-id-types.js";
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { MemoryPool } from "../../platform/world/memory-backpressure-pool.js";
 import type { ReadRecords } from "../log/read/read-records.js";
+import { AwaitsRepair } from "../log/partition-log.js";
 import { encodeResumePoint } from "../log/resume-point.js";
 import { isCorruption, onCorruption, readIntact } from "../replication/leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
@@ -116,7 +117,7 @@ export class Upload {
     try {
       return encodeResumePoint(await log.resumePoint(end));
     } catch (error) {
-      throw log.isClosed ? new UploadStopped() : error;
+      throw log.isClosed || error instanceof AwaitsRepair ? new UploadStopped() : error;
     }
   }
 

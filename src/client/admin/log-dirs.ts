@@ -34,7 +34,7 @@ export interface LogDir {
   readonly keepsKafkaFiles?: true;
 }
 
-/** Only Kontiki brokers report the last five fields. */
+/** Only Kontiki brokers report the last six fields. */
 export interface ReplicaLog extends TopicPartition {
   readonly bytes: number;
   /** Whether this is a future replica, which will replace the replica in another directory. */
@@ -43,6 +43,8 @@ export interface ReplicaLog extends TopicPartition {
   readonly compaction: Compaction | null;
   /** The first offset with a corrupt record. */
   readonly damagedFrom: number | null;
+  /** Present while the replica's producer state is incomplete: the brokers, or the bucket, that it waits for. */
+  readonly awaitsProducersFrom?: readonly (number | "bucket")[];
   /** Why the replica's last move to another directory failed. */
   readonly moveFailure: string | null;
   /** The partition's size in the bucket. Present only for a tiered topic. */
@@ -159,6 +161,9 @@ function replicaLogOf(topic: string, log: DescribedDir["topics"][number]["partit
     isFuture: log.isFutureKey,
     compaction,
     damagedFrom: log.damagedFrom < 0n ? null : Number(log.damagedFrom),
+    ...(log.awaitsProducersFrom.length > 0 && {
+      awaitsProducersFrom: log.awaitsProducersFrom.map((id) => (id < 0 ? "bucket" : id)),
+    }),
     moveFailure: log.moveFailure,
     ...(log.remoteBytes >= 0n && { remoteBytes: Number(log.remoteBytes), uploadedBytes: Number(log.uploadedBytes) }),
   };

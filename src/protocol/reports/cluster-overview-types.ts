@@ -83,6 +83,7 @@ export type ReasonCode =
   | "isr-disk-full"
   | "corrupt"
   | "corrupt-only-copy"
+  | "producer-state-incomplete"
   | "stalled";
 
 /** Why a partition is unhealthy. */

@@ -18,6 +18,7 @@ import { type BrokerInfo, brokerInfos, hasCordon } from "./brokers.js";
 import { certificateCaveats, certificateFindings, certificateLines } from "./certificate-status.js";
 import { deletedEarlyNotes, lossesByTopic } from "./disk-pressure-deletions.js";
 import {
+  awaitedProducers,
   corruptReplicas,
   diskAdvice,
   diskNotes,
@@ -34,6 +35,8 @@ import {
   firstStranded,
   joinReasons,
   ISR_DISK_FULL,
+  producerStateNotes,
+  producerStateReason,
   stallReason,
   comparisonNotes,
   strandedNote,
@@ -75,12 +78,13 @@ export type DiskFindings = ReturnType<typeof diskFindings>;
 /** @param directories may omit brokers whose disks are healthy */
 export function diskFindings(directories: ClusterDisks) {
   const [statuses, corrupt] = [diskStatuses(directories), corruptReplicas(directories)];
-  const concernsReplicas = corrupt.size > 0 || diskProblems(statuses).length > 0;
+  const awaited = awaitedProducers(directories);
+  const concernsReplicas = corrupt.size + awaited.size > 0 || diskProblems(statuses).length > 0;
   return {
     statuses,
     deletedEarly: statuses.flatMap(({ deletedEarly }) => deletedEarly),
     notes: diskNotes(directories),
-    replicas: concernsReplicas ? { damaged: corrupt, troubleOf: replicaTroubles(directories) } : null,
+    replicas: concernsReplicas ? { damaged: corrupt, awaited, troubleOf: replicaTroubles(directories) } : null,
   };
 }
 
@@ -142,6 +146,7 @@ function unhealthyPartitions(
     // A replica that a reassignment is still adding does not count as missing.
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id));
     const corruptFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
+    const awaited = onDisks?.awaited.get(replicaKey(one.leaderId, topic.name, partition));
     const corruptFollowers = one.replicaNodes.filter(
       (id) => id !== one.leaderId && onDisks?.damaged.has(replicaKey(id, topic.name, partition)),
     );
@@ -150,6 +155,7 @@ function unhealthyPartitions(
     const stall = stallOf(replication, { topic: topic.name, partition }, one.leaderId);
     const reasons = [
       corruptFrom === undefined ? null : corruptionReason(corruptFrom, one),
+      awaited === undefined ? null : producerStateReason(awaited),
       whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
       one.isrNodes.some((id) => troubleOn(id) === "no-room") ? ISR_DISK_FULL : null,
       stall === null ? null : stallReason(stall),
@@ -282,6 +288,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(storedDefault ? [storedDefaultNote(adviser)] : []),
     ...diskAdvice(disks.statuses, adviser),
     ...comparisonNotes(assessment.unhealthy, adviser),
+    ...producerStateNotes(assessment.unhealthy, adviser),
     ...(stranded === undefined ? [] : [strandedNote(stranded, adviser)]),
     ...disks.notes,
     ...memoryNotes(memory),

@@ -179,6 +179,15 @@ export function replicaTroubles(
 export const replicaKey = (broker: number, topic: string, partition: number): string =>
   `${broker} ${topic}-${partition}`;
 
+/** The brokers, or the bucket, whose producer state a replica waits for, by `replicaKey`. */
+export function awaitedProducers(disks: ClusterDisks): ReadonlyMap<string, readonly (number | "bucket")[]> {
+  const awaited = new Map<string, readonly (number | "bucket")[]>();
+  for (const [broker, dirs] of disks)
+    for (const { topic, partition, awaitsProducersFrom: holders } of dirs.flatMap(({ replicas }) => replicas))
+      if (holders !== undefined) awaited.set(replicaKey(broker, topic, partition), holders);
+  return awaited;
+}
+
 /** The first offset with a corrupt record, by `replicaKey`. */
 export function corruptReplicas(disks: ClusterDisks): ReadonlyMap<string, number> {
   const corrupt = new Map<string, number>();

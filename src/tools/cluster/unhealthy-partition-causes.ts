@@ -55,6 +55,12 @@ export const corruptFollowersReason = (brokers: readonly number[]): Reason =>
     )} await repair`,
   );
 
+/** @param holders those that may have the producer state that the leader lacks */
+export function producerStateReason(holders: readonly (number | "bucket")[]): Reason {
+  const names = holders.map((one) => (one === "bucket" ? "the bucket" : `broker ${one}`));
+  return clause("producer-state-incomplete", `producer state is incomplete: waiting for ${names.join(" or ")}`);
+}
+
 export const stallReason = (stall: Stall): Reason =>
   clause("stalled", `stalled: writes wait for ${blockerText(stall)}`);
 
@@ -160,7 +166,7 @@ const stopsWriters = (reason: Reason) => !stopsReaders(reason) && hasCode(reason
 /** Producers wait until the unresponsive broker leaves the ISR, unless it is unreachable only from this client. */
 const mayStopWriters = (reason: Reason) => hasCode(reason, "leader-unresponsive", "replica-unresponsive");
 /** Problems that a partition can have even if all its replicas are in sync. */
-const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "isr-disk-full", "stalled"];
+const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "producer-state-incomplete", "isr-disk-full", "stalled"];
 
 export function healthOf(reason: Reason): Exclude<PartitionHealth, "healthy"> {
   if (stopsReaders(reason)) return "offline";
@@ -189,8 +195,9 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   const lacking = count(({ codes }) => ![...IMPAIRMENTS, "replica-corrupt"].some((code) => code === codes[0]));
   const unrepaired = count((one) => hasCode(one, "replica-corrupt"));
   const full = count((one) => hasCode(one, "isr-disk-full"));
+  const incomplete = count((one) => hasCode(one, "producer-state-incomplete"));
   const able =
-    full + stalled > 0 || count(mayStopWriters) > 0
+    full + stalled + incomplete > 0 || count(mayStopWriters) > 0
       ? []
       : [corrupt > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
@@ -198,6 +205,7 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   return [
     ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
     ...(corrupt === 0 ? [] : [`${corrupt} ${of} ${corrupt === 1 ? "has" : "have"} records that cannot be read`]),
+    ...(incomplete === 0 ? [] : [`${incomplete} ${of} cannot serve idempotent producers or read_committed consumers`]),
     ...(unrepaired === 0 ? [] : [`${unrepaired} ${of} ${unrepaired === 1 ? "has" : "have"} a corrupt replica`]),
     ...(full === 0 ? [] : [`${full} ${of} cannot be written until disk space is freed`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
@@ -219,6 +227,13 @@ export function comparisonNotes(unhealthy: readonly UnhealthyPartition[], { offe
   if (!unhealthy.some((one) => hasCode(one, "comparing-logs"))) return [];
   return [
     `a replica that crashed may lack the newest records, so start the brokers that its election waits for; ${COMPARISON_LIMIT}; if a broker is permanently lost, ${offer("kontiki brokers unregister ID")} ends the wait now`,
+  ];
+}
+
+export function producerStateNotes(unhealthy: readonly UnhealthyPartition[], { offer }: Adviser): readonly string[] {
+  if (!unhealthy.some((one) => hasCode(one, "producer-state-incomplete"))) return [];
+  return [
+    `a leader has lost the producer state of deleted records, so restore the broker, disk or bucket that it waits for; if a broker is permanently lost, ${offer("kontiki brokers unregister ID")} ends the wait, but a retry may then be stored twice`,
   ];
 }
 

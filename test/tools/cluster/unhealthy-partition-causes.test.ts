@@ -10,6 +10,7 @@ test.each([
   [["isr-stuck"], "impaired", false],
   [["isr-disk-full"], "impaired", false],
   [["corrupt"], "impaired", false],
+  [["producer-state-incomplete"], "impaired", false],
   [["stalled"], "impaired", false],
   [["replica-down"], "degraded", false],
   [["replica-catching-up"], "degraded", true],

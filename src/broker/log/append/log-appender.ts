@@ -27,7 +27,7 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 const AWAITS_REPAIR: AppendResult = {
   ok: false,
   error: "NOT_ENOUGH_REPLICAS",
-  message: "the producer state is incomplete until corrupt records have been repaired from another replica",
+  message: 'the producer state is incomplete until another replica has repaired it: see "kontiki status"',
 };
 
 export class LogAppender {
@@ -45,7 +45,7 @@ export class LogAppender {
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
     const clientHeader = options.header ?? readBatchHeader(batch);
     const { isReplaying, unreplayedFrom } = this.state.corruption;
-    if (isReplaying || (unreplayedFrom !== null && options.origin === "client" && this.state.corruption.awaitsReplay))
+    if (isReplaying || (unreplayedFrom !== null && options.origin === "client" && this.#mustWait(clientHeader)))
       return AWAITS_REPAIR;
     const check = decideBatch(clientHeader, this.state.producers, options, this.state.settings.segmentBytes);
     if (check.kind === "retry")
@@ -64,6 +64,12 @@ export class LogAppender {
       };
 
     return this.#append(batch, clientHeader, options);
+  }
+
+  /** A batch without a producer ID needs no producer state. But nothing is deleted during the wait for that state. */
+  #mustWait({ producerId }: BatchHeader): boolean {
+    const { awaitsReplay, awaited } = this.state.corruption;
+    return awaitsReplay && (producerId >= 0n || awaited.length === 0 || this.services.diskSpace.level !== "ample");
   }
 
   appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {

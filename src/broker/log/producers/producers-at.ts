@@ -19,11 +19,26 @@ import { Producers } from "./producer-state.js";
  * @throws LogError "closed"
  */
 export async function producersAt(log: LogState, files: DerivedFiles, at: number): Promise<Producers> {
-  const replayed = await replay(log, files, at).catch((error: unknown) => {
-    if (error instanceof DiskFault || error instanceof LogError) return null;
-    throw error;
-  });
-  return replayed ?? rewindProducers(log, at);
+  return (await replay(log, files, at).catch(nullIfUnreadable)) ?? rewindProducers(log, at);
+}
+
+/**
+ * The state at `at` from the files alone, for a log whose state in memory is incomplete. Such a log writes no
+ * snapshots, so those that it has are complete.
+ * @returns null if the files lack it
+ */
+export async function savedProducersAt(log: LogState, files: DerivedFiles, at: number): Promise<Producers | null> {
+  const { services } = log;
+  for (const later of files.snapshots.filter((one) => one >= at && one <= log.end)) {
+    const found = await loadSnapshot(services, files.directory, [later], services.world.clock.wallMs());
+    if (found !== null) return later === at ? found.producers : rewind(log, found.producers, at, true);
+  }
+  return at < (log.segments[0]?.base ?? 0) ? null : replay(log, files, at).catch(nullIfUnreadable);
+}
+
+function nullIfUnreadable(error: unknown): null {
+  if (error instanceof DiskFault || error instanceof LogError) return null;
+  throw error;
 }
 
 /**
@@ -33,11 +48,15 @@ export async function producersAt(log: LogState, files: DerivedFiles, at: number
  */
 export async function rewindProducers(log: LogState, at: number): Promise<Producers> {
   log.checkOpen();
-  const rewound = new Producers();
   // A transaction may have ended in a batch that recovery skipped. If it has not, its next batch opens it again.
-  const keepsOpen = at <= (log.corruption.unreplayedFrom ?? Infinity);
-  rewound.expiredBelow = Math.min(at, log.producers.expiredBelow);
-  await log.services.world.slices.forEach("loading producers", log.producers.entries(), ([id, now]) => {
+  return await rewind(log, log.producers, at, at <= (log.corruption.unreplayedFrom ?? Infinity));
+}
+
+/** Like `rewindProducers`, for any later state. @param keepsOpen whether its open transactions are reliable */
+export async function rewind(log: LogState, later: Producers, at: number, keepsOpen: boolean): Promise<Producers> {
+  const rewound = new Producers();
+  rewound.expiredBelow = Math.min(at, later.expiredBelow);
+  await log.services.world.slices.forEach("loading producers", later.entries(), ([id, now]) => {
     const batches = now.batches.filter(({ lastOffset }) => lastOffset < at);
     const openSince = keepsOpen && now.openSince !== null && now.openSince < at ? now.openSince : null;
     const hasOnlyMarker = now.batches.length === 0;
@@ -52,10 +71,11 @@ export async function rewindProducers(log: LogState, at: number): Promise<Produc
  */
 export async function forAnotherClock(log: LogState, state: Producers): Promise<Producers> {
   const copy = new Producers();
+  const mayBeLive = (id: bigint) => log.producers.has(id) || log.corruption.unreplayedFrom !== null;
   copy.expiredBelow = state.expiredBelow;
   for (const ended of state.transactions.ended) copy.transactions.restoreEnded(ended);
   await log.services.world.slices.forEach("loading producers", state.entries(), ([id, producer]) => {
-    if (producer.openSince !== null || log.producers.has(id)) copy.restore(id, { ...producer, usedMs: 0 });
+    if (producer.openSince !== null || mayBeLive(id)) copy.restore(id, { ...producer, usedMs: 0 });
   });
   log.checkOpen();
   return copy;

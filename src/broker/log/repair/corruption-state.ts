@@ -1,6 +1,10 @@
 /** The part of a log's state that describes its corruption. Only its own methods change it. */
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { CorruptRange } from "../recover/corrupt-range.js";
 import type { RecoveredLog } from "../recover/recovered-log.js";
+
+/** Who may have the producer state of deleted batches. */
+export type ProducerHolder = NodeId | "bucket";
 
 class MutableCorruptionState {
   /** Whether another replica may supply the records of corrupt ranges. */
@@ -22,6 +26,7 @@ class MutableCorruptionState {
    */
   tornFrom: number | null;
   #start = 0;
+  #awaited: readonly ProducerHolder[] = [];
 
   constructor(recovered: Pick<RecoveredLog, "corruptRanges" | "unreplayedFrom" | "tornFrom" | "start">) {
     this.ranges = recovered.corruptRanges;
@@ -33,6 +38,15 @@ class MutableCorruptionState {
   /** Whether a retry could be appended twice, or an aborted transaction count as committed, until a repair ends. */
   get awaitsReplay(): boolean {
     return this.isReplaying || (this.mayBeRepaired && this.unreplayedFrom !== null);
+  }
+
+  /** Those that have not answered, although the replay cannot begin without their producer state. */
+  get awaited(): readonly ProducerHolder[] {
+    return this.unreplayedFrom === null ? [] : this.#awaited;
+  }
+
+  awaitProducers(holders: readonly ProducerHolder[]): void {
+    this.#awaited = holders;
   }
 
   /** @returns false if the offset was already marked */
@@ -92,7 +106,9 @@ class MutableCorruptionState {
 
   finishReplay(isComplete: boolean): void {
     this.isReplaying = false;
-    if (isComplete) this.unreplayedFrom = null;
+    if (!isComplete) return;
+    this.unreplayedFrom = null;
+    this.#awaited = [];
   }
 }
 

@@ -4,14 +4,15 @@
  */
 import type { CompactionParts } from "../compact/types.js";
 import { loadSnapshot } from "../recover/rebuild-producers-and-transactions.js";
-import { resumePointAt, saveResumePoint, type ResumePoint } from "../resume-point.js";
+import { resumePointAt, rewindPoint, saveResumePoint, type ResumePoint } from "../resume-point.js";
 
-/** Another replica's producer state at an offset, or null if none has it. Throws to try again later. */
-export type ProducerSource = (at: number) => Promise<ResumePoint | null>;
+/** The producer state at or after an offset. "awaited": one that may have it has not answered. */
+export type ProducerSource = (at: number) => Promise<ResumePoint | "awaited" | "absent">;
 
 /**
  * Durably saves the producer state at `at`, which is at most the log start offset.
  * @param check throws if the log has changed
+ * @returns false if the state is awaited
  * @throws LogError "closed", DiskFault "full"
  */
 export async function saveDeletedProducers(
@@ -19,13 +20,16 @@ export async function saveDeletedProducers(
   at: number,
   source: ProducerSource,
   check: () => void,
-): Promise<void> {
+): Promise<boolean> {
   const hasSnapshot = (await loadSnapshot(services, files.directory, [at], services.world.clock.wallMs())) !== null;
-  if (hasSnapshot) return;
-  const supplied = state.corruption.unreplayedFrom === null ? null : await source(at);
+  if (hasSnapshot) return true;
+  const answer = state.corruption.unreplayedFrom === null ? "absent" : await source(at);
+  if (answer === "awaited") return false;
+  const supplied = answer === "absent" ? null : await rewindPoint(state, answer, at);
   const point = supplied ?? (await resumePointAt(state, files, at));
   await lane.run(() => {
     check();
     return saveResumePoint(state, files, point);
   });
+  return true;
 }

@@ -6,7 +6,7 @@
  * The asynchronous methods throw LogError "closed" if the log is closed or changes under them, "corrupt-batch" if they
  * have marked further corruption, and DiskFault "full".
  */
-import { offset, type Offset, type Uuid } from "../../../platform/base/branded-id-types.js";
+import { offset, type NodeId, type Offset, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import { DiskFault, isExhausted } from "../../../platform/world/disk.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
@@ -20,6 +20,7 @@ import { loadSnapshot } from "../recover/rebuild-producers-and-transactions.js";
 import type { Segment } from "../segment.js";
 import { LogError } from "../types.js";
 import { CorruptionMarks } from "./corruption-marks.js";
+import type { ProducerHolder } from "./corruption-state.js";
 import { saveDeletedProducers, type ProducerSource } from "./deleted-producers.js";
 import { findMissingEnds, findMissingFiles } from "./find-missing-files.js";
 import type { FoundCorruption } from "./locate-corruption.js";
@@ -49,6 +50,8 @@ const CLOSING_POLL_MS = 10;
 export class LogRepair {
   /** Called when new corruption is marked. */
   onCorrupt: () => void = () => undefined;
+  /** Followers that wait for this leader's producer state to restart their logs, so their own never gets committed. */
+  readonly restarting = new Set<NodeId>();
   readonly #marks: CorruptionMarks;
   /** Rewrites of a segment use the same temporary file names. */
   readonly #rewrites = new Semaphore(1);
@@ -205,7 +208,7 @@ export class LogRepair {
   splice(
     base: number,
     source: BatchSource,
-    producers: ProducerSource = () => Promise.resolve(null),
+    producers: ProducerSource = () => Promise.resolve("absent"),
   ): Promise<SpliceReport> {
     return this.#rewrite(this.#marks.segmentAt(base), async (rewrite, found) => {
       await rewrite.reserveName();
@@ -251,6 +254,27 @@ export class LogRepair {
     return this.parts.state.corruption.unreplayedFrom !== null;
   }
 
+  /** Those whose producer state the replay waits for. */
+  get awaited(): readonly ProducerHolder[] {
+    return this.parts.state.corruption.awaited;
+  }
+
+  set awaited(holders: readonly ProducerHolder[]) {
+    this.parts.state.corruption.awaitProducers(holders);
+  }
+
+  /** Whether nothing may be deleted. A replica that is away has no producer state for a start beyond its log end. */
+  get holdsStart(): boolean {
+    return this.awaited.length > 0;
+  }
+
+  /** Saves the snapshot that replaces the deleted batches of a corrupt range. @returns false if it is awaited */
+  async prepareToFill({ base, next }: CorruptRange, source: ProducerSource): Promise<boolean> {
+    if (!this.lacksProducers) return true;
+    const at = Math.min(next, this.parts.state.start);
+    return await saveDeletedProducers(this.parts, at, source, this.#guard(this.#marks.segmentAt(base)));
+  }
+
   /** Whether recovery has seen every batch below `at`. If it skipped the log's first offset, a snapshot may be lost. */
   hasProducersAt(at: number): boolean {
     const { corruption, segments } = this.parts.state;
@@ -261,16 +285,17 @@ export class LogRepair {
   /**
    * Saves a snapshot for the replay to begin with, if batches were deleted and there is none. It must follow the
    * deleted segments that are still in the log, because their corrupt batches are not replaced.
+   * @returns false if it is awaited
    */
-  async restoreSnapshot(source: ProducerSource): Promise<void> {
+  async restoreSnapshot(source: ProducerSource): Promise<boolean> {
     const { state, services, files } = this.parts;
     const [first] = state.segments;
     const from = state.segments.find(({ next }) => next > state.start)?.base ?? state.end;
-    if (first === undefined || from === 0 || !this.lacksProducers) return;
+    if (first === undefined || from === 0 || !this.lacksProducers) return true;
     const check = this.#guard(first);
     const usable = files.snapshots.filter((at) => at >= from && at <= state.end);
-    if ((await loadSnapshot(services, files.directory, usable, services.world.clock.wallMs())) === null)
-      await saveDeletedProducers(this.parts, from, source, check);
+    const snapshot = await loadSnapshot(services, files.directory, usable, services.world.clock.wallMs());
+    return snapshot !== null || (await saveDeletedProducers(this.parts, from, source, check));
   }
 
   /** Whether only the replay remains. */
@@ -292,6 +317,7 @@ export class LogRepair {
   /** Lets the next startup trust the log again, unless a repair is still needed. */
   finish(): Promise<void> {
     if (!this.isNeeded) this.#unscannedEnd = null;
+    if (!this.lacksProducers) this.restarting.clear();
     return this.#marks.clear(() => !this.isNeeded);
   }
 

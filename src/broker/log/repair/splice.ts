@@ -31,6 +31,8 @@ export class Splice {
   #fetched: CorruptRange | null = null;
   #fetchedBytes = 0;
   #unfilled = 0;
+  /** Whether offsets that are not deleted stay corrupt. */
+  #lacksRecords = false;
   #hasMarkers = false;
   #hasChanged = false;
   /** The ranges that are not replaced completely. */
@@ -41,8 +43,8 @@ export class Splice {
   constructor(
     readonly rewrite: SegmentRewrite,
     readonly source: BatchSource,
-    /** Durably saves the producer state at an offset. */
-    readonly saveProducers: (at: number) => Promise<void>,
+    /** Durably saves the producer state at an offset. @returns false if it is awaited */
+    readonly saveProducers: (at: number) => Promise<boolean>,
   ) {}
 
   async run(found: readonly FoundCorruption[]): Promise<Spliced> {
@@ -59,7 +61,7 @@ export class Splice {
       if (isFull || range.next - old.base > OFFSETS_PER_SEGMENT_MAX) next = rewrite.next;
       else await this.#leaveCorrupt(range, range.next);
     }
-    if (!this.#hasChanged || (old.file.hasBadSector && this.#unfilled > 0))
+    if (!this.#hasChanged || (old.file.hasBadSector && this.#lacksRecords))
       throw new LogError("closed", `no replica supplies the records of ${old.file.path} any more`);
     for (const range of this.#lacking) await rewrite.quarantine(range);
     await rewrite.copyUpTo(null);
@@ -115,8 +117,8 @@ export class Splice {
     const gap = { base: Math.max(rewrite.next, range.base), next: Math.min(upTo, start) };
     // After a crash, the log would serve the empty batches in place of the records.
     if (gap.next > Math.max(gap.base, durableStart)) throw new LogError("closed", `the start of ${key} is not saved`);
-    if (gap.base >= gap.next) return;
-    await this.saveProducers(gap.next);
+    // Without that state, the offsets stay corrupt, so that a restart waits for it too.
+    if (gap.base >= gap.next || !(await this.saveProducers(gap.next))) return;
     this.#hasChanged = true;
     for (const batch of emptyBatches(gap, rewrite.lastEpoch)) await rewrite.write(batch);
   }
@@ -131,6 +133,7 @@ export class Splice {
     bytes.writeInt32BE(~bytes.readInt32BE(FIELD_AT.crc), FIELD_AT.crc);
     await rewrite.write(bytes);
     this.#lacking.add(range);
+    this.#lacksRecords ||= next > rewrite.parts.state.start;
     this.#unfilled += next - gap.base;
   }
 }

@@ -45,5 +45,6 @@ export async function describeDirectories(
 }
 
 function describeReplica({ topic, partition, log, highWatermark, corruptFrom }: Replica) {
-  return { topic, partition, bytes: log.bytes, lag: Math.max(0, highWatermark - log.end), corruptFrom };
+  const { awaited } = log.repair;
+  return { topic, partition, bytes: log.bytes, lag: Math.max(0, highWatermark - log.end), corruptFrom, awaited };
 }

@@ -38,6 +38,7 @@ export async function deleteRecords(
   const to = options.before === -1n ? BigInt(replica.highWatermark) : options.before;
   if (to < 0n || to > BigInt(replica.highWatermark)) return errorOutcome("OFFSET_OUT_OF_RANGE");
   const from = log.visibleStart;
+  if (to > BigInt(from) && log.repair.holdsStart) return errorOutcome("KAFKA_STORAGE_ERROR");
   if (replica.tier !== null) {
     const isCommitted = await tier?.commitStart(replica, Number(to), options.timeoutMs);
     if (replica.role.name !== "leader" || replica.epoch !== epoch) return errorOutcome("NOT_LEADER_OR_FOLLOWER");

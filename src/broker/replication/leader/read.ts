@@ -222,7 +222,11 @@ export class Reader {
     const isSkipping =
       options.replica !== null &&
       (from < log.visibleStart || isUnverifiable(this.coordination, replica, item, options.replica.id));
-    if (restart !== null || isSkipping) return restartFollower(this.#resumePoints, replica, restart, limits.left);
+    if (options.replica !== null && (restart !== null || isSkipping))
+      return restartFollower(this.#resumePoints, replica, options.replica.id, {
+        tiered: restart,
+        maxBytes: limits.left,
+      });
     if (from < log.visibleStart) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const diverging =
       item.lastFetchedEpoch < 0
@@ -240,7 +244,7 @@ export class Reader {
     const ends = { highWatermark: replica.highWatermark, lastStable: replica.lastStable };
     if (diverging !== null) return served(replica, ends, null, diverging);
     if (from > log.end && options.replica !== null)
-      return restartFollower(this.#resumePoints, replica, null, limits.left);
+      return restartFollower(this.#resumePoints, replica, options.replica.id, { tiered: null, maxBytes: limits.left });
     if (from > log.end) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const preferred = options.rack == null ? null : this.racks.preferred(view, from, options.rack);
     if (preferred !== null) return redirected(replica, preferred);

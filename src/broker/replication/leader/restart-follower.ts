@@ -39,12 +39,14 @@ export function isUnverifiable(
 export function restartFollower(
   points: ResumePointQueue,
   replica: Replica,
-  tiered: number | null,
-  maxBytes: number,
+  follower: NodeId,
+  { tiered, maxBytes }: { readonly tiered: number | null; readonly maxBytes: number },
 ): Lookup {
   const { log } = replica;
+  const { lacksProducers, restarting } = log.repair;
+  if (lacksProducers) restarting.add(follower);
   const error = tiered === null ? "OFFSET_OUT_OF_RANGE" : MOVED;
-  if (tiered === null && log.producerCount === 0) return failed(error, null, { replica });
+  if (tiered === null && log.producerCount === 0 && !lacksProducers) return failed(error, null, { replica });
   const at = tiered ?? log.visibleStart;
   const point = maxBytes > 0 ? points.take(replica, at) : null;
   // Without a point and a log start offset, the follower asks again.

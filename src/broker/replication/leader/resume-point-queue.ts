@@ -4,7 +4,7 @@
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
-import { LogError } from "../../log/partition-log.js";
+import { AwaitsRepair, LogError } from "../../log/partition-log.js";
 import { encodeResumePoint } from "../../log/resume-point.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica, Role } from "../replica.js";
@@ -77,7 +77,7 @@ export class ResumePointQueue {
       this.#ready.set(replica, { ...wanted, bytes, expiry });
       this.#readyBytes += bytes.length;
     } catch (error) {
-      if (!(error instanceof LogError && error.code === "closed")) throw error;
+      if (!(error instanceof AwaitsRepair || (error instanceof LogError && error.code === "closed"))) throw error;
     }
   }
 }

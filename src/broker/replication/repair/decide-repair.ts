@@ -31,6 +31,10 @@ export interface RepairFacts {
   readonly tieredEnd: number;
   /** The first corrupt offset that may be a torn write. An elected replica does not lead until there is none. */
   readonly tornFrom: number | null;
+  /** The replicas that have all committed records, and whose recovery has discarded nothing. */
+  readonly complete: readonly NodeId[];
+  /** Whether the topic enables unclean leader election. */
+  readonly acceptsLoss: boolean;
   /** For how long `awaitsAnswer` has held. */
   readonly waitedMs: number;
 }
@@ -65,7 +69,10 @@ export function awaitsAnswer({ gaps, isr, tornFrom }: Pick<RepairFacts, "gaps" |
 function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   if (facts.failure !== null) return { do: "truncate", to: tornFrom, resigns: true };
   const gap = facts.gaps.find(({ base }) => base === tornFrom);
-  if (gap === undefined || (awaitsAnswer(facts) && facts.waitedMs < HANDOVER_AFTER_MS)) return WAIT;
+  if (gap === undefined) return WAIT;
+  // Otherwise the records may be committed, and the replica that is away would discard their last copy.
+  const mayTimeOut = facts.acceptsLoss || facts.complete.some((id) => gap.answers.get(id)?.is === "absent");
+  if (awaitsAnswer(facts) && !(mayTimeOut && facts.waitedMs >= HANDOVER_AFTER_MS)) return WAIT;
   const lacks = ({ is }: Answer) => is === "absent" || is === "corrupt" || is === "silent";
   return { do: "truncate", to: tornFrom, resigns: ![...gap.answers.values()].every(lacks) };
 }

@@ -3,11 +3,14 @@ import type { Coordination } from "../../../controller/coordination/broker-facin
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { REPLICA_REPAIR_LEVEL } from "../../../controller/metadata/records.js";
 import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
+import type { World } from "../../../platform/world/side-effects-interface.js";
 import type { CorruptRange } from "../../log/recover/corrupt-range.js";
+import type { ProducerHolder } from "../../log/repair/corruption-state.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
 import { decodeResumePoint, type ResumePoint } from "../../log/resume-point.js";
 import type { Replica } from "../replica.js";
 import { assessReply, type Answer, type Wanted } from "./assess-reply.js";
+import type { BucketProducers } from "./bucket-producers.js";
 import type { Gap } from "./decide-repair.js";
 import type { RepairClient } from "./repair-messages.js";
 
@@ -16,12 +19,20 @@ export interface RepairSourcesParts {
   readonly image: Coordination["image"];
   readonly partition: PartitionImage;
   readonly client: RepairClient | null;
+  readonly bucket: BucketProducers;
+  readonly logger: World["logger"];
 }
+
+/** Whether there is anyone to ask. The bucket supplies only producer state. */
+export const hasSource = ({ log, tier }: Replica, replicas: readonly NodeId[]): boolean =>
+  replicas.length > 1 || (tier !== null && log.repair.lacksProducers);
 
 export class RepairSources {
   readonly gaps: Gap[] = [];
   /** The replicas that have supplied batches. */
   readonly used = new Set<NodeId>();
+  /** Those that may have producer state that was asked for, and have not answered. */
+  readonly awaited = new Set<ProducerHolder>();
   /** In the order in which they are asked. */
   #peers: readonly NodeId[];
   /** A replica that has timed out is not asked for every further range. */
@@ -38,15 +49,20 @@ export class RepairSources {
 
   /** Whether a rewrite of the segment would repair anything. If not, all its ranges are added to `gaps`. */
   async canImprove({ ranges, isMissingOldest, hasBadSector }: CorruptSegment): Promise<boolean> {
-    const { gaps, replica } = this;
+    const { gaps } = this;
+    const { log } = this.replica;
     const known = gaps.length;
+    let isAwaited = false;
     for (const range of ranges) {
-      if (range.base < replica.log.start && !isMissingOldest && !hasBadSector) return true;
+      if (range.base < log.start && !isMissingOldest) {
+        isAwaited = !(await log.repair.prepareToFill(range, (at) => this.producers(at)));
+        if (!isAwaited && !hasBadSector) return true;
+      }
       for await (const _ of this.batches(range, isMissingOldest))
         // The log start offset can only move past missing files as long as nothing replaces them.
         if (!hasBadSector) return !isMissingOldest || gaps.length === known;
     }
-    return hasBadSector && gaps.length === known;
+    return hasBadSector && gaps.length === known && (!isAwaited || ranges.some(({ next }) => next > log.start));
   }
 
   async *batches(range: CorruptRange, isMissingOldest: boolean): AsyncGenerator<Uint8Array> {
@@ -100,27 +116,34 @@ export class RepairSources {
     return true;
   }
 
-  /** Asks for the state of the producers that wrote below `offset`. "silent" means that a replica may still have it. */
-  async producers(offset: number): Promise<ResumePoint | "silent" | "absent"> {
+  /** Asks for the state of the producers that wrote below `offset`. No timeout ends the wait for it. */
+  async producers(offset: number): Promise<ResumePoint | "awaited" | "absent"> {
     this.replica.awaitedProducersAt = offset;
     const answer = await this.#askForProducers(offset);
-    if (answer !== "silent") this.replica.awaitedProducersAt = -1;
+    if (answer !== "awaited") this.replica.awaitedProducersAt = -1;
     return answer;
   }
 
-  async #askForProducers(offset: number): Promise<ResumePoint | "silent" | "absent"> {
-    const { topicId, partition } = this.replica;
+  async #askForProducers(offset: number): Promise<ResumePoint | "awaited" | "absent"> {
+    const { topicId, partition, log } = this.replica;
     const query = { topicId, partition, offset, upTo: offset, verifiesOnly: false, anchorOffset: -1 };
-    let isAwaited = false;
+    const awaited: ProducerHolder[] = [];
     for (const id of this.#peers) {
       const obstacle = this.#obstacle(id);
+      if (obstacle !== null && obstacle.is !== "silent") continue;
       const reply = obstacle === null ? await this.parts.client?.ask(id, { ...query, wantsProducers: true }) : null;
       const point = reply?.records == null ? null : decodeResumePoint(reply.records);
       if (point?.offset === offset) return point;
-      const mayCommit = reply == null || (reply.highWatermark < offset && reply.end >= offset);
-      isAwaited ||= obstacle === null ? mayCommit : obstacle.is === "silent";
+      const mayCommit = reply != null && reply.highWatermark < offset && reply.end >= offset;
+      if (reply == null || (mayCommit && !log.repair.restarting.has(id))) awaited.push(id);
     }
-    return isAwaited ? "silent" : "absent";
+    const uploaded = this.parts.bucket.atOrAfter(offset);
+    if (typeof uploaded !== "string") return uploaded;
+    if (uploaded === "awaited") awaited.push("bucket");
+    for (const holder of awaited) this.awaited.add(holder);
+    if (awaited.length > 0) return "awaited";
+    this.parts.logger.warn({ topic: log.topic, partition, offset }, "no replica has the missing producer snapshot");
+    return "absent";
   }
 
   /** Whether a leader has heard from every replica, and none has supplied batches or could take over. */

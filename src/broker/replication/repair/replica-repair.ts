@@ -1,5 +1,7 @@
 /** Repairs one replica, in rounds, until it has no corrupt range. decide-repair.ts decides what happens in between. */
+import { isUnchecked } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import { offset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Semaphore } from "../../../platform/base/semaphore.js";
 import { Signal } from "../../../platform/world/condition-variable.js";
@@ -7,17 +9,24 @@ import { isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { LogError } from "../../log/partition-log.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
-import type { ResumePoint } from "../../log/resume-point.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
-import { awaitsAnswer, decideRepair, HANDOVER_AFTER_MS, type RepairFacts, type RepairStep } from "./decide-repair.js";
+import { BucketProducers } from "./bucket-producers.js";
+import { awaitsAnswer, decideRepair, type RepairFacts, type RepairStep } from "./decide-repair.js";
 import type { RepairClient, RepairReply } from "./repair-messages.js";
-import { RepairSources } from "./repair-sources.js";
+import { hasSource, RepairSources } from "./repair-sources.js";
 import { skipMissingFiles } from "./skip-missing-files.js";
 
 const BACKOFF = { firstMs: 50, maxMs: 5_000 } as const;
 /** How long a segment is not rewritten after a failure. */
 const RETRY_MS = { "no-space": 30_000, unreadable: 10 * 60_000 } as const;
+
+const LOGGED = {
+  loss: "corrupt records cannot be replaced in place: leaving the ISR",
+  records: 'no replica has supplied the corrupt records yet: start the brokers that are down, or see "kontiki explain"',
+  producers:
+    'waiting for the producer state of deleted records: restore the awaited broker or bucket. If a broker is permanently lost, run "kontiki brokers unregister"',
+} as const;
 
 export interface RepairCounts {
   /** Segments that were rewritten with batches from other replicas. */
@@ -28,7 +37,7 @@ export interface RepairCounts {
 
 export interface ReplicaRepairParts extends Pick<
   ReplicaManagerParts,
-  "nodeId" | "coordination" | "repairClient" | "tier"
+  "nodeId" | "coordination" | "defaults" | "repairClient" | "tier"
 > {
   readonly counts: RepairCounts;
   /** Other replicas wait for the results of scans, so scans do not queue behind transfers. */
@@ -38,11 +47,11 @@ export interface ReplicaRepairParts extends Pick<
 
 export class ReplicaRepair {
   readonly #news: Signal;
+  readonly #bucket: BucketProducers;
   #hasNews = false;
   #isStopped = false;
   #abandonQuery: () => void = () => undefined;
   #awaitedSinceMs: number | null = null;
-  #askedSinceMs: number | null = null;
   #failure: { readonly cause: keyof typeof RETRY_MS; readonly untilMs: number } | null = null;
   #lastLogged = "";
   readonly #sinceMs: number;
@@ -54,6 +63,8 @@ export class ReplicaRepair {
   ) {
     this.#news = new Signal(world);
     this.#sinceMs = world.clock.nowMs();
+    const isWanted = () => !this.#isStopped && !replica.log.isClosed && replica.log.repair.lacksProducers;
+    this.#bucket = new BucketProducers(world, replica, { tier: parts.tier, isWanted, onLoaded: () => this.wake() });
   }
 
   /** Starts the next round without waiting. */
@@ -97,7 +108,11 @@ export class ReplicaRepair {
       const asked = this.#sources();
       if (asked === null) return "wait";
       const mayImprove = this.#failure === null && !repair.mustRefetch;
-      return mayImprove && (await this.#improve(segments, asked)) ? "progress" : asked;
+      if (!mayImprove) return asked;
+      const isImproved = await this.#improve(segments, asked);
+      // After a splice, the next round may still have to wait.
+      if (!isImproved || asked.awaited.size > 0) repair.awaited = [...asked.awaited];
+      return isImproved ? "progress" : asked;
     });
     return typeof sources === "string" ? sources : this.#perform(decideRepair(this.#facts(sources)), sources);
   }
@@ -108,7 +123,7 @@ export class ReplicaRepair {
     const { repair } = replica.log;
     if (repair.isReplayDue) {
       const { start } = replica.log;
-      await repair.restoreSnapshot((at) => this.#producersAt(at, sources));
+      if (!(await repair.restoreSnapshot((at) => sources.producers(at)))) return false;
       while (replica.busy) await replica.idle();
       let replay = Promise.resolve();
       await replica.exclusively(() => (replay = repair.replay(start)).catch(() => undefined));
@@ -123,21 +138,6 @@ export class ReplicaRepair {
     return isImproved;
   }
 
-  /** Only a snapshot knows the producers of deleted batches. @throws LogError "closed" to wait for a replica */
-  async #producersAt(at: number, sources: RepairSources): Promise<ResumePoint | null> {
-    const { replica, world } = this;
-    const { topic, partition, log } = replica;
-    const point = await sources.producers(at);
-    const nowMs = world.clock.nowMs();
-    this.#askedSinceMs = sources.parts.partition.leader === null ? null : (this.#askedSinceMs ?? nowMs);
-    if (point === "silent" && nowMs - (this.#askedSinceMs ?? nowMs) < HANDOVER_AFTER_MS)
-      throw new LogError("closed", `a replica that may have the producer state of ${log.key} has not answered`);
-    this.#askedSinceMs = null;
-    if (typeof point !== "string") return point;
-    world.logger.warn({ topic, partition, offset: at }, "no replica has supplied the missing producer snapshot");
-    return null;
-  }
-
   async #splice({ base, isMissingOldest }: CorruptSegment, sources: RepairSources): Promise<void> {
     const { replica, world, parts } = this;
     const { topic, partition, log } = replica;
@@ -145,7 +145,7 @@ export class ReplicaRepair {
     const report = await log.repair.splice(
       base,
       (range) => sources.batches(range, isMissingOldest),
-      (at) => this.#producersAt(at, sources),
+      (at) => sources.producers(at),
     );
     if (!report.isReadable) return this.#fail("unreadable");
     if (report.fetched === null) return;
@@ -167,7 +167,7 @@ export class ReplicaRepair {
     const { start } = log;
     switch (step.do) {
       case "wait":
-        if (!this.#hasNews) log.repair.isExpected = step.isExpected && partition.replicas.length > 1;
+        if (!this.#hasNews) log.repair.isExpected = step.isExpected && hasSource(replica, partition.replicas);
         return "wait";
       case "report-loss":
         replica.reportLoss();
@@ -203,8 +203,9 @@ export class ReplicaRepair {
   }
 
   #facts({ gaps: all, parts: { partition } }: RepairSources): RepairFacts {
-    const { role, log, tier, highWatermark } = this.replica;
-    const self = this.parts.nodeId;
+    const { topic, role, log, tier, highWatermark } = this.replica;
+    const { nodeId: self, coordination, defaults } = this.parts;
+    const isComplete = (id: NodeId) => !isUnchecked(partition, id) || partition.unchecked?.hasDiscarded !== true;
     // The answers are stale if the partition has changed during the round.
     const isCurrent =
       this.#partition()?.partitionEpoch === partition.partitionEpoch && partition.leaderEpoch === this.replica.epoch;
@@ -221,6 +222,8 @@ export class ReplicaRepair {
       failure: log.repair.mustRefetch ? "unlocated" : this.#isHarmless() ? null : (this.#failure?.cause ?? null),
       highWatermark,
       tieredEnd: tier?.row.end ?? 0,
+      complete: [...partition.isr, ...partition.elr].filter(isComplete),
+      acceptsLoss: topicSettingText(coordination.image, topic, "unclean.leader.election.enable", defaults) === "true",
       waitedMs: nowMs - (this.#awaitedSinceMs ?? nowMs),
     };
   }
@@ -253,7 +256,14 @@ export class ReplicaRepair {
         }),
     });
     const client = repairClient === undefined ? null : ask(repairClient);
-    return new RepairSources(this.replica, { self, image: coordination.image, partition, client });
+    return new RepairSources(this.replica, {
+      self,
+      image: coordination.image,
+      partition,
+      client,
+      bucket: this.#bucket,
+      logger: this.world.logger,
+    });
   }
 
   #onError(error: unknown): "wait" {
@@ -274,21 +284,18 @@ export class ReplicaRepair {
     );
   }
 
-  #logOnce(step: RepairStep, { gaps }: RepairSources): void {
-    const { topic, partition } = this.replica;
-    const [gap] = gaps;
-    if (gap === undefined || gap.base === this.replica.log.repair.tornFrom) return;
+  #logOnce(step: RepairStep, { gaps: [gap] }: RepairSources): void {
+    const { topic, partition, log } = this.replica;
+    const { awaited, tornFrom } = log.repair;
     if (step.do === "wait" && this.world.clock.nowMs() - this.#sinceMs < BACKOFF.maxMs) return; // peers may be starting
-    const replicas = Object.fromEntries(Array.from(gap.answers, ([id, { is }]) => [id, is]));
-    const fields = { topic, partition, from: gap.base, to: gap.next, replicas };
+    const replicas = Object.fromEntries(Array.from(gap?.answers ?? [], ([id, { is }]) => [id, is]));
+    const isUsual = gap?.base === tornFrom && !Object.values(replicas).includes("silent");
+    if ((gap === undefined || isUsual) && awaited.length === 0) return;
+    const fields = gap === undefined ? { awaited } : { from: gap.base, to: gap.next, replicas };
     const key = JSON.stringify([step, fields]);
     if (key === this.#lastLogged) return;
     this.#lastLogged = key;
-    this.world.logger.warn(
-      fields,
-      step.do === "report-loss"
-        ? "corrupt records cannot be replaced in place: leaving the ISR"
-        : 'no replica has supplied the corrupt records yet: start the brokers that are down, or see "kontiki explain"',
-    );
+    const message = step.do === "report-loss" ? LOGGED.loss : gap === undefined ? LOGGED.producers : LOGGED.records;
+    this.world.logger.warn({ topic, partition, ...fields }, message);
   }
 }

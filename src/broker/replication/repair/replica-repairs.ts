@@ -12,6 +12,7 @@ import type { LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import { keyOf, type Replica } from "../replica.js";
 import type { RepairQuery, RepairReply } from "./repair-messages.js";
+import { hasSource } from "./repair-sources.js";
 import { ReplicaRepair, type RepairCounts } from "./replica-repair.js";
 import { serveRepair } from "./serve-repair.js";
 import { skipMissingFiles } from "./skip-missing-files.js";
@@ -35,7 +36,7 @@ export class ReplicaRepairs {
   onOpened(replica: Replica): void {
     replica.log.repair.onCorrupt = () => {
       const partition = this.parts.coordination.image.topicById(replica.topicId)?.partition(replica.partition);
-      replica.log.repair.isExpected = (partition?.replicas.length ?? 0) > 1;
+      replica.log.repair.isExpected = hasSource(replica, partition?.replicas ?? []);
       replica.onRepairProgress();
       this.#wake(replica);
     };
@@ -44,9 +45,9 @@ export class ReplicaRepairs {
   /** Called before the replica's role or ISR changes. */
   onAssigned(replica: Replica, partition: PartitionImage): void {
     const { repair } = replica.log;
-    repair.isExpected = partition.replicas.length > 1;
+    repair.isExpected = hasSource(replica, partition.replicas);
     if (!replica.log.isCorrupt && !repair.lacksProducers) return;
-    const to = repair.isExpected ? null : repair.missingOldestEnd;
+    const to = partition.replicas.length > 1 ? null : repair.missingOldestEnd;
     if (to !== null) this.world.own(skipMissingFiles(this.world, replica, to, partition), "skipping missing files");
     this.#wake(replica);
   }

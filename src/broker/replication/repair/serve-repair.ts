@@ -2,7 +2,7 @@
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { isCrowded } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
-import { LogError } from "../../log/partition-log.js";
+import { AwaitsRepair, LogError } from "../../log/partition-log.js";
 import { INTERRUPTED } from "../../log/read/read-records.js";
 import { encodeResumePoint } from "../../log/resume-point.js";
 import { isCorruption, onCorruption, readIntact } from "../leader/corrupt-batch-read-handling.js";
@@ -42,10 +42,11 @@ async function readProducers(replica: Replica, query: RepairQuery): Promise<Batc
   const { log, highWatermark } = replica;
   const nothing = { isCorrupt: false, next: query.offset, records: null };
   if (!Number.isSafeInteger(query.offset) || query.offset > highWatermark) return nothing;
-  if (!log.repair.hasProducersAt(query.offset)) return replica.awaitedProducersAt < query.offset ? null : nothing;
   try {
-    return { ...nothing, records: encodeResumePoint(await log.resumePoint(query.offset, { mayReplay: false })) };
+    const point = await log.resumePoint(query.offset, { mayReplay: false, mustBeComplete: true });
+    return { ...nothing, records: encodeResumePoint(point) };
   } catch (error) {
+    if (error instanceof AwaitsRepair) return replica.awaitedProducersAt < query.offset ? null : nothing;
     if (error instanceof LogError) return null;
     throw error;
   }

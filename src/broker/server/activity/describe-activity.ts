@@ -58,7 +58,7 @@ async function hasDiskNotes(walk: ActivityScan): Promise<boolean> {
       if ((await directory.usage()).strays.length > 0) hasNotes = true;
     });
   for (const replica of replicas.held) {
-    if (replica.corruptFrom !== null) hasNotes = true;
+    if (replica.corruptFrom !== null || replica.log.repair.awaited.length > 0) hasNotes = true;
     if (walk.visit()) await walk.pause();
   }
   return hasNotes;

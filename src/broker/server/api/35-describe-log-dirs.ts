@@ -56,6 +56,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
       ...directory.replicas.map((one) =>
         Object.assign(logFields(one), {
           damagedFrom: BigInt(one.corruptFrom ?? -1),
+          awaitsProducersFrom: one.awaited.map((holder) => (holder === "bucket" ? -1 : holder)),
           compaction: compaction.get(keyOf(one)) ?? [],
           remoteBytes: remoteBytes.get(keyOf(one)) ?? -1n,
           uploadedBytes: uploadedBytes.get(keyOf(one)) ?? 0n,

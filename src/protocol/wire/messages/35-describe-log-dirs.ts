@@ -46,6 +46,8 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
         moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))),
         remoteBytes: since(2, tagged(OWN_TAGS + 3, defaults(-1n, int64()))), // in the bucket; -1: not tiered
         uploadedBytes: since(2, tagged(OWN_TAGS + 4, int64())), // the part of partitionSize that is also in the bucket
+        // The brokers whose producer state this replica waits for; -1: the bucket.
+        awaitsProducersFrom: since(2, tagged(OWN_TAGS + 5, array(int32()))),
       })),
     })),
     totalBytes: ignorable(since(4, defaults(-1n, int64()))), // -1: unknown

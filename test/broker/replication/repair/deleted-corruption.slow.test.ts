@@ -127,8 +127,9 @@ test("a follower knows a deleted batch if its log start offset moves just before
   const spy = vi.spyOn(LogRepair.prototype, "restoreSnapshot");
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementationOnce(async function (this: LogRepair, source) {
-    await this.restoreSnapshot(source);
+    const isRestored = await this.restoreSnapshot(source);
     await this.parts.lane.run(() => this.parts.logStart.raise(third));
+    return isRestored;
   });
   stage.cluster.node(2).start();
   await repaired(stage, 2);

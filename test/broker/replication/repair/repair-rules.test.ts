@@ -55,6 +55,12 @@ describe("a range that no replica has supplied", () => {
   const FOLLOWER = { leader: SECOND };
   const OLDEST = { isMissingOldest: true };
   const TORN = { tornFrom: 10, isr: [SELF] };
+  const [VOUCHED, UNCLEAN] = [
+    { ...TORN, complete: [SECOND] },
+    { ...TORN, acceptsLoss: true },
+  ];
+  const ABSENT: Answer = { is: "absent" };
+  const DUE = HANDOVER_AFTER_MS;
   const truncate = (resigns: boolean) => ({ do: "truncate", to: 10, resigns });
   const compacted = (isIntact: boolean): Answer => ({ is: "compacted", isIntact });
   const deleted = (start: number): Answer => ({ is: "deleted", next: 20, start });
@@ -80,7 +86,11 @@ describe("a range that no replica has supplied", () => {
     ["is read from the bucket", deleted(0), deleted(0), { tieredEnd: 15 }, raise(15, "tier")],
     ["is truncated if it may be torn, and nobody has it", CORRUPT, { is: "absent" }, TORN, truncate(false)],
     ["is not truncated before all have answered", CORRUPT, SILENT, TORN, wait(true)],
-    ["is truncated after a timeout", CORRUPT, SILENT, { ...TORN, waitedMs: HANDOVER_AFTER_MS }, truncate(false)],
+    ["is never truncated while it may be committed", CORRUPT, SILENT, { ...VOUCHED, waitedMs: 1e9 }, wait(true)],
+    ["is not truncated because an incomplete log lacks it", ABSENT, SILENT, { ...TORN, waitedMs: 1e9 }, wait(true)],
+    ["waits briefly if a complete log lacks it", ABSENT, SILENT, { ...VOUCHED, waitedMs: DUE - 1 }, wait(true)],
+    ["is then truncated", ABSENT, SILENT, { ...VOUCHED, waitedMs: DUE }, truncate(false)],
+    ["times out in an unclean election", CORRUPT, SILENT, { ...UNCLEAN, waitedMs: DUE }, truncate(false)],
     ["repeats the election if another log is then longer", { is: "uncommitted" }, CORRUPT, TORN, truncate(true)],
     ["never moves a follower's start by itself", CORRUPT, CORRUPT, { ...FOLLOWER, ...OLDEST }, wait(true)],
     ["follows the leader's start", deleted(20), CORRUPT, FOLLOWER, raise(20, "leader")],
@@ -94,6 +104,7 @@ describe("a range that no replica has supplied", () => {
     ]);
     const gaps = [{ base: 10, next: 20, isMissingOldest, answers }];
     const usual = { self: SELF, leader: SELF, isr: [SELF, SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    expect(decideRepair({ ...usual, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
+    const election = { complete: [], acceptsLoss: false };
+    expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 });
