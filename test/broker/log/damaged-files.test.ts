@@ -49,6 +49,19 @@ test("retention keeps the offsets of a missing file that follows an expired segm
   expect(log.start).toBe(log.end);
 });
 
+test("retention keeps the offsets of a lost end, even if the index was rebuilt without them", async () => {
+  const model = await modelOf("plain", "clean stop");
+  const [first] = model.batches;
+  const path = first?.path ?? "";
+  const disk = copyOf(model);
+  disk.damage(path, (bytes) => bytes.subarray(0, first?.content.length));
+  disk.remove(path.replace(".log", ".timeindex"));
+  const { log } = await opened(model, disk);
+  log.configure({ ...log.parts.state.settings, retentionMs: 60_000 });
+  await log.maintain({ nowMs: (first?.maxTimestamp ?? 0) + 60_001, upTo: log.end });
+  expect(log.start).toBe(0);
+});
+
 test("a missing oldest file is remembered across restarts, even without an epoch checkpoint", async () => {
   const model = await modelOf("plain", "crash");
   const disk = copyOf(model);

@@ -245,7 +245,7 @@ export class LogStart {
       const ageMs = nowMs - segment.timeMs(segment.max ?? null, expiryOf(services.world));
       if (ageMs <= retentionMs || !services.mayWait()) break;
       // Files with newer records may be missing after it, and deleting it would move the log start past them.
-      if (segment.maxCheck === "partial") await this.#checkEnd(segment, onCorrupt);
+      if (segment.maxCheck !== "complete") await this.#checkEnd(segment, onCorrupt);
       // The index alone must not delete records that have been stored for less than retention.ms.
       await checks.verifyMax(segment, nowMs - segment.lastAppendMs <= retentionMs ? "every-batch" : "complete");
       if (slice.isOver()) await slice.next();

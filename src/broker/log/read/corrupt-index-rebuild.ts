@@ -8,6 +8,7 @@ import type { LogState } from "../log-state.js";
 import { Segment } from "../segment.js";
 import { segmentOf } from "./find-batch.js";
 import { checkMax, checkMaxForDeletion } from "./max-timestamp-check.js";
+import { mustReachNext } from "./segment-end.js";
 import { VerifiedHeaderWalk, type WalkedSegment } from "./verified-header-walk.js";
 import { StaleSearch, unlessCorrupt, type Search } from "./sync-or-async-search.js";
 
@@ -110,10 +111,11 @@ export class IndexChecks {
       services.diskSpace.isFull ? segment.written / ENTRIES_IN_MEMORY_MAX : 0,
     );
     const walk = new VerifiedHeaderWalk(services.indexes, asWritten(segment));
-    const isWhole =
-      (await services.searches.later(unlessCorrupt(indexAll(walk, rebuilt, intervalBytes)), isCurrent)) !== null;
+    const minNext = mustReachNext(this.state, segment) ? segment.next : 0;
+    const walked = await services.searches.later(unlessCorrupt(indexAll(walk, rebuilt, intervalBytes)), isCurrent);
+    const isWhole = walked !== null && rebuilt.next >= minNext;
     if (!isCurrent()) return;
-    // Records after a corrupt header are unreadable, so assume that they are as recent as the last write.
+    // Records after a corrupt header or a lost end are unreadable, so assume that they are as recent as the last write.
     if (!isWhole && segment.max === undefined)
       rebuilt.max = {
         timestampMs: Math.max(rebuilt.max?.timestampMs ?? 0, segment.lastAppendMs),
