@@ -11,6 +11,7 @@ import { unlessLost } from "./search-bucket.js";
  */
 export async function findRewrite(remote: RemoteLog, row: TierRow, logStart: number, later: Manifest) {
   const upTo = Math.min(row.end, logStart);
+  if (upTo <= row.start) return null; // the first batch may begin below the start, but the leader has it
   const isLater = ({ id }: { readonly id: string }) => generationOf(id) > row.generation;
   const overlaps = ({ base, next }: Span) => next > row.start && base < upTo;
   const firstBase = async () => {
