@@ -106,8 +106,15 @@ export const producerState: Invariant = {
       if (next !== offset) return;
       const mayLack = (last: BatchFact) =>
         expiry.mayHaveExpired(replica.node, last) || expiry.mayHaveInheritedExpiry(replica, last);
+      // A snapshot that is rebuilt from the current state may have the epoch of a later marker. The coordinator has
+      // decided on that epoch, so it fences nothing wrongly.
+      const hasLaterEpoch = (id: number, epoch: number) =>
+        logs.damaged.lostSnapshots.has(facts.name) &&
+        [...replica.from(offset, Infinity)].some(
+          (one) => one.control && one.producerId === id && one.producerEpoch === epoch,
+        );
       for (const [id, has] of kept) {
-        if (inDoubt.has(id)) continue;
+        if (inDoubt.has(id) || (has.last === -1 && hasLaterEpoch(id, has.epoch))) continue;
         const of = made.get(id);
         // The producer had expired, and is known again only from the marker of its transaction.
         if (has.last === -1 && of?.epoch === has.epoch && of.data !== null && mayLack(of.data)) continue;
