@@ -156,6 +156,11 @@ export class Replica {
     return open === null ? this.highWatermark : toOffset(Math.min(open, this.highWatermark));
   }
 
+  /** Whether `lastStable` may be too high, because a repair is yet to reveal the transactions of skipped batches. */
+  get mayHideTransaction(): boolean {
+    return this.log.repair.isExpected && this.log.repair.lacksProducers;
+  }
+
   get epoch(): number {
     return this.role.name === "leader" ? this.role.view.epoch : this.role.epoch;
   }

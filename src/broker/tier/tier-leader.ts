@@ -79,7 +79,7 @@ export class TierLeader {
         row.generation > this.#discarded &&
         state.name === "idle" &&
         state.described === JSON.stringify([row.start, this.#topic]),
-      firstDue: this.partition.due()[0],
+      firstDue: this.#due[0],
     });
   }
 
@@ -138,6 +138,10 @@ export class TierLeader {
     world.events.notePartition(replica, { kind: "log-start-moved", from, to, cause, limit });
   }
 
+  get #due(): readonly LocalSegment[] {
+    return this.partition.replica.mayHideTransaction ? [] : this.partition.due();
+  }
+
   get #topic(): TopicDescription {
     const { image } = this.parts.coordination;
     const { topic: name, topicId, partition, rules } = this.partition.replica;
@@ -161,7 +165,7 @@ export class TierLeader {
     const plan =
       step === "rewrite"
         ? await planRewrite(parts, partition)
-        : await planExtension(parts, partition, nextUpload(partition.due()));
+        : await planExtension(parts, partition, nextUpload(this.#due));
     if ("adopted" in plan) return plan.adopted;
     // Skipping the unknown generations keeps the next leader from suspending deletion again after `tier claim`.
     const generation = Math.max(plan.replaced.generation, this.#unknown, this.#discarded) + 1;

@@ -46,7 +46,7 @@ export class ReadPlanner {
 
   #estimate(from: number, options: PlanOptions): ReadPlan {
     const { state } = this;
-    const { segments, cuts, swaps, compactedTo } = state;
+    const { segments, cuts, swaps, compactedTo, producers } = state;
     const first = segmentOf(segments, from);
     let available = 0;
     for (let i = first; i < segments.length && available < options.maxBytes; i++)
@@ -54,7 +54,9 @@ export class ReadPlanner {
     // Further compaction invalidates the plan, because a follower assumes that compaction has only removed records
     // below the high watermark in its fetch response.
     const isCompactedFurther = () => state.swaps !== swaps && state.compactedTo !== compactedTo;
-    const isValid = () => !state.closed && state.cuts === cuts && from >= state.start && !isCompactedFurther();
+    // A repair's replay may reveal an open transaction below `upTo`.
+    const isSameLog = () => !state.closed && state.cuts === cuts && state.producers === producers;
+    const isValid = () => isSameLog() && from >= state.start && !isCompactedFurther();
     return {
       ranges: [],
       bytes: Math.max(1, Math.min(available, options.maxBytes)),

@@ -145,7 +145,8 @@ export class ReplicaCompaction {
   }
 
   #limits(replica: Replica, forgetBelow: number): CompactionLimits {
-    return { nowMs: this.world.clock.wallMs(), upTo: replica.lastStable, forgetBelow };
+    const upTo = replica.mayHideTransaction ? 0 : replica.lastStable;
+    return { nowMs: this.world.clock.wallMs(), upTo, forgetBelow };
   }
 
   /** @returns whether the pass finished and made progress, so that the log may be chosen again immediately */

@@ -65,6 +65,9 @@ export async function listOffset(
     : options.isolation === "read-committed"
       ? replica.lastStable
       : replica.highWatermark;
+  const isBounded = !asReplica && (timestamp >= LATEST || timestamp === MAX_TIMESTAMP);
+  if (isBounded && options.isolation === "read-committed" && replica.mayHideTransaction)
+    return errorOutcome("OFFSET_NOT_AVAILABLE");
   // While a new leader's high watermark is below the start of its epoch, it may be lower than the offsets that clients
   // have seen (KIP-207).
   const isBehind = !asReplica && view.highWatermark < view.epochStart;

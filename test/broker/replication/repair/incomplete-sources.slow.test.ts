@@ -1,6 +1,7 @@
-/** A replica supplies the producer state of deleted batches although its own log is corrupt too. */
+/** All replicas restart with corrupt batches, so that each has an incomplete producer state. */
 import { expect, test } from "vitest";
 import { writeFileAtomically } from "../../../../src/platform/world/atomic-file.js";
+import { offset as toOffset } from "../../../../src/platform/base/branded-id-types.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import type { Incarnation } from "../../../../src/testing/simulator/cluster/node.js";
 import { TieredStage } from "../../tier/tiered-stage.js";
@@ -10,12 +11,21 @@ const OFFSETS = [0, 1, 2, 3, 4, 5, 6];
 const START = 5;
 const producerOf = (offset: number) => ({ producer: { id: BigInt(10 + offset), epoch: 0, sequence: 0 }, bytes: 10 });
 
-/** Each offset has its own producer. Nodes 1 and 2 restart with one corrupt batch each, and without snapshots. */
+const untiered = () => TieredStage.make({ "remote.storage.enable": "false" }, [1, 2]);
+
+/** Each offset has its own producer. */
 async function restarted(corrupt: readonly number[]): Promise<TieredStage> {
-  const stage = await TieredStage.make({ "remote.storage.enable": "false" }, [1, 2]);
+  const stage = await untiered();
   for (const offset of OFFSETS) await stage.write(1, producerOf(offset));
   await stage.deleteRecords(START);
   await stage.until("both have deleted", () => stage.replica(2).log.start === START);
+  await restartWith(stage, corrupt);
+  await repaired(stage);
+  return stage;
+}
+
+/** Nodes 1 and 2 restart with one corrupt batch each, and without snapshots. */
+async function restartWith(stage: TieredStage, corrupt: readonly number[]): Promise<void> {
   const nodes = [1, 2].map((id) => stage.cluster.node(id));
   for (const { current } of nodes)
     await writeFileAtomically((current as Incarnation).worlds.broker.disk, "/data/t-0/suspect", new Uint8Array(0));
@@ -30,10 +40,11 @@ async function restarted(corrupt: readonly number[]): Promise<TieredStage> {
     disk.tree.makeDurable();
     node.start();
   }
-  await stage.until("both are repaired", () =>
-    nodes.every(({ id }) => stage.isReady(id) && !stage.replica(id).log.repair.isNeeded),
-  );
-  return stage;
+}
+
+async function repaired(stage: TieredStage): Promise<void> {
+  const isRepaired = (id: number) => stage.isReady(id) && !stage.replica(id).log.repair.isNeeded;
+  await stage.until("both are repaired", () => [1, 2].every(isRepaired));
 }
 
 test.each([
@@ -50,4 +61,26 @@ test.each([
 test("replicas that lack the same deleted batch do not wait for each other", async () => {
   const stage = await restarted([1, 1]);
   expect(stage.sim.nowMs).toBeLessThan(9_000);
+});
+
+test("a leader does not rely on its last stable offset while a corrupt batch may begin a transaction", async () => {
+  const stage = await untiered();
+  for (const offset of OFFSETS)
+    await stage.write(1, { ...producerOf(offset), transactional: offset < 3 && offset > 0 });
+  await restartWith(stage, [1, 2]);
+  const leader = () => [1, 2].find((id) => stage.isReady(id) && stage.replica(id).role.name === "leader");
+  await stage.until("one leads", () => leader() !== undefined);
+  const replica = stage.replica(leader());
+  expect(replica.mayHideTransaction).toBe(true);
+  const latest = { timestamp: -1n, currentEpoch: -1, isolation: "read-committed", replicaId: -1 } as const;
+  const listed = stage.services(leader()).replicas.listOffset({ topic: "t", partition: 0 }, latest);
+  const options = { maxBytes: 1_000, upTo: replica.log.end, wholeFirstBatch: true, defersCold: true };
+  replica.log.parts.state.expireChecksBelow(replica.log.end);
+  const { deferred } = replica.log.plan(toOffset(3), options);
+  await repaired(stage);
+  expect((await listed).error).toBe("OFFSET_NOT_AVAILABLE");
+  let read: string | null | undefined = "pending";
+  void deferred?.(() => "served").then((result) => (read = result));
+  await stage.until("the read has ended", () => read !== "pending");
+  expect([read, replica.lastStable]).toEqual([null, 1]);
 });
