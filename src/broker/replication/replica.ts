@@ -412,10 +412,17 @@ export function keyOf(topicId: Uuid, partition: number): string {
   return `${topicId}/${partition}`;
 }
 
+/**
+ * In a topic that does not wait for fsync, an in-sync replica may still lose a tombstone to a power loss. The others
+ * keep it until that replica has synced it or has left the ISR, or else the deleted key would return.
+ */
+const TOMBSTONES = { syncedMs: 10_000, keptMs: 60_000 } as const;
+
 /** Converts a topic's effective settings into the rules for its replicas. */
 export function topicRules(settings: EffectiveTopicSettings, producerExpirationMs: number): TopicRules {
   const cleanup = settings.list("cleanup.policy");
   const compression = settings.text("compression.type") ?? "producer";
+  const isVolatile = cleanup.includes("compact") && !settings.flag("kontiki.acks.durable");
   return {
     log: {
       segmentBytes: settings.number(
@@ -433,12 +440,12 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
       fileDeleteDelayMs: settings.number("file.delete.delay.ms"),
       cleanupDelete: cleanup.includes("delete"),
       cleanupCompact: cleanup.includes("compact"),
-      deleteRetentionMs: settings.number("delete.retention.ms"),
+      deleteRetentionMs: Math.max(settings.number("delete.retention.ms"), isVolatile ? TOMBSTONES.keptMs : 0),
       minCompactionLagMs: settings.number("min.compaction.lag.ms"),
       maxCompactionLagMs: settings.number("max.compaction.lag.ms"),
       minCleanableDirtyRatio: settings.number("min.cleanable.dirty.ratio"),
       flushMessages: settings.number("flush.messages"),
-      flushMs: settings.number("flush.ms"),
+      flushMs: Math.min(settings.number("flush.ms"), isVolatile ? TOMBSTONES.syncedMs : Infinity),
       maxMessageBytes: settings.number("max.message.bytes"),
       producerExpirationMs,
     },
