@@ -209,11 +209,13 @@ export class LogRepair {
     base: number,
     source: BatchSource,
     producers: ProducerSource = () => Promise.resolve("absent"),
+    { dropsUnreadable = false } = {},
   ): Promise<SpliceReport> {
     return this.#rewrite(this.#marks.segmentAt(base), async (rewrite, found) => {
       await rewrite.reserveName();
       const saveProducers = (at: number) => saveDeletedProducers(this.parts, at, producers, rewrite.check);
-      const { segment, unfilled, ...fetched } = await new Splice(rewrite, source, saveProducers).run(found);
+      const splice = new Splice(rewrite, source, saveProducers);
+      const { segment, unfilled, ...fetched } = await splice.run(found, dropsUnreadable);
       const left = await this.#marks.scan(segment, this.#guard(segment));
       return { ...fetched, isReadable: left.reduce((sum, range) => sum + range.next - range.base, 0) <= unfilled };
     });

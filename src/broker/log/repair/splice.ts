@@ -47,7 +47,8 @@ export class Splice {
     readonly saveProducers: (at: number) => Promise<boolean>,
   ) {}
 
-  async run(found: readonly FoundCorruption[]): Promise<Spliced> {
+  /** @param dropsUnreadable whether offsets may stay corrupt although a bad sector may become readable again */
+  async run(found: readonly FoundCorruption[], dropsUnreadable: boolean): Promise<Spliced> {
     const { rewrite } = this;
     const { state } = rewrite.parts;
     const { segment: old } = rewrite;
@@ -61,7 +62,7 @@ export class Splice {
       if (isFull || range.next - old.base > OFFSETS_PER_SEGMENT_MAX) next = rewrite.next;
       else await this.#leaveCorrupt(range, range.next);
     }
-    if (!this.#hasChanged || (old.file.hasBadSector && this.#lacksRecords))
+    if (!this.#hasChanged || (old.file.hasBadSector && this.#lacksRecords && !dropsUnreadable))
       throw new LogError("closed", `no replica supplies the records of ${old.file.path} any more`);
     for (const range of this.#lacking) await rewrite.quarantine(range);
     await rewrite.copyUpTo(null);

@@ -99,14 +99,13 @@ function asLeader({ isr, gaps, failure, tieredEnd, waitedMs }: RepairFacts): Rep
 
 function asFollower({ gaps, failure, tieredEnd, highWatermark }: RepairFacts, leader: NodeId): RepairStep {
   if (failure !== null) return { do: failure === "unlocated" ? "refetch" : "report-loss" };
-  for (const { base, next, answers } of gaps) {
-    const answer = answers.get(leader);
-    if (answer === undefined || answer.is === "silent" || answer.is === "corrupt") continue;
-    if (answer.is !== "deleted") return { do: "refetch" };
-    const deleted = Math.min(answer.start, highWatermark);
-    if (deleted > base) return { do: "raise-start", to: deleted, cause: "leader" };
-    const tiered = Math.min(next, tieredEnd, highWatermark);
-    return tiered > base ? { do: "raise-start", to: tiered, cause: "tier" } : { do: "refetch" };
-  }
-  return WAIT;
+  // Only the first gap counts: a refetch for a later one would also discard the intact batches between them.
+  const [gap] = gaps;
+  const answer = gap?.answers.get(leader);
+  if (gap === undefined || answer === undefined || answer.is === "silent" || answer.is === "corrupt") return WAIT;
+  if (answer.is !== "deleted") return { do: "refetch" };
+  const deleted = Math.min(answer.start, highWatermark);
+  if (deleted > gap.base) return { do: "raise-start", to: deleted, cause: "leader" };
+  const tiered = Math.min(gap.next, tieredEnd, highWatermark);
+  return tiered > gap.base ? { do: "raise-start", to: tiered, cause: "tier" } : { do: "refetch" };
 }

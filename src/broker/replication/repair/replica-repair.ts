@@ -114,7 +114,8 @@ export class ReplicaRepair {
       if (!isImproved || asked.awaited.size > 0) repair.awaited = [...asked.awaited];
       return isImproved ? "progress" : asked;
     });
-    return typeof sources === "string" ? sources : this.#perform(decideRepair(this.#facts(sources)), sources);
+    if (typeof sources === "string") return sources;
+    return this.#perform(decideRepair(this.#facts(sources)), segments, sources);
   }
 
   /** @returns whether anything was repaired */
@@ -138,7 +139,11 @@ export class ReplicaRepair {
     return isImproved;
   }
 
-  async #splice({ base, isMissingOldest }: CorruptSegment, sources: RepairSources): Promise<void> {
+  async #splice(
+    { base, isMissingOldest }: CorruptSegment,
+    sources: RepairSources,
+    options?: { readonly dropsUnreadable: boolean },
+  ): Promise<void> {
     const { replica, world, parts } = this;
     const { topic, partition, log } = replica;
     sources.used.clear();
@@ -146,6 +151,7 @@ export class ReplicaRepair {
       base,
       (range) => sources.batches(range, isMissingOldest),
       (at) => sources.producers(at),
+      options,
     );
     if (!report.isReadable) return this.#fail("unreadable");
     if (report.fetched === null) return;
@@ -159,7 +165,11 @@ export class ReplicaRepair {
     );
   }
 
-  async #perform(step: RepairStep, sources: RepairSources): Promise<"progress" | "wait"> {
+  async #perform(
+    step: RepairStep,
+    segments: readonly CorruptSegment[],
+    sources: RepairSources,
+  ): Promise<"progress" | "wait"> {
     const { replica, world } = this;
     const { log, role } = replica;
     const { partition } = sources.parts;
@@ -174,14 +184,8 @@ export class ReplicaRepair {
         return "wait";
       case "truncate":
         return this.#truncateTorn(step.to, step.resigns && partition.replicas.length > 1);
-      case "refetch": {
-        if (role.name !== "follower" || replica.isRefetching) return "wait";
-        const { end } = log.intact;
-        const isWholeLog = (replica.rules.compacted && end !== log.repair.tornFrom) || end < log.compactedTo;
-        const isVerified = await sources.verify(role.leader, isWholeLog ? log.start : end);
-        if (isVerified && replica.role === role && log.intact.end === end) replica.refetch();
-        return "wait";
-      }
+      case "refetch":
+        return this.#refetch(segments, sources);
       case "raise-start":
         if (step.cause === "leader") await log.raiseStart(offset(Math.min(step.to, log.end)));
         else if (step.cause === "tier") {
@@ -190,6 +194,26 @@ export class ReplicaRepair {
         } else await skipMissingFiles(world, replica, step.to, partition);
         return log.start > start ? "progress" : "wait";
     }
+  }
+
+  async #refetch(segments: readonly CorruptSegment[], sources: RepairSources): Promise<"progress" | "wait"> {
+    const { replica, parts } = this;
+    const { log, role } = replica;
+    if (role.name !== "follower" || replica.isRefetching) return "wait";
+    const { end } = log.intact;
+    const isWholeLog = (replica.rules.compacted && end !== log.repair.tornFrom) || end < log.compactedTo;
+    const isVerified = await sources.verify(role.leader, isWholeLog ? log.start : end);
+    if (!isVerified || replica.role !== role || log.intact.end !== end) return "wait";
+    // A bad sector has held back the repair of the offsets before the first gap. A refetch would discard the intact
+    // batches among them, and the leader has just verified whatever the sector may hold.
+    const isSupplied = end < (sources.gaps.find(({ next }) => next > end)?.base ?? end);
+    const segment = segments.findLast(({ base }) => base <= end);
+    if (isWholeLog || !isSupplied || segment?.hasBadSector !== true) {
+      replica.refetch();
+      return "wait";
+    }
+    await parts.transfers.run(() => this.#splice(segment, sources, { dropsUnreadable: true }));
+    return "progress";
   }
 
   async #truncateTorn(to: number, resigns: boolean): Promise<"progress" | "wait"> {

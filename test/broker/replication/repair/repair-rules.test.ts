@@ -107,4 +107,16 @@ describe("a range that no replica has supplied", () => {
     const election = { complete: [], acceptsLoss: false };
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
+
+  test("is not refetched while the leader may still supply an earlier one", () => {
+    const gap = (base: number, answer: Answer) => ({
+      base,
+      next: base + 5,
+      isMissingOldest: false,
+      answers: new Map([[SECOND, answer]]),
+    });
+    const facts = { self: SELF, ...FOLLOWER, isr: [SECOND], failure: null, tornFrom: null, highWatermark: 30 };
+    const rest = { complete: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
+    expect(decideRepair({ ...facts, ...rest, gaps: [gap(15, CORRUPT), gap(30, ABSENT)] })).toEqual(wait(true));
+  });
 });
