@@ -1,3 +1,4 @@
+import { intactBatches, lacksFirstPage, type StoredBatch } from "../probes/intact-batches.js";
 import {
   type LoggedRecord,
   loggedRecords,
@@ -7,28 +8,34 @@ import {
 import type { LogReplica, SegmentBytes } from "../probes/replica-segments-probe.js";
 import { type Invariant } from "./invariant.js";
 
-/** Checked when a compacted segment replaces older ones, and at the end of the run across all replicas. */
+/** Checked when a compacted or repaired segment replaces older ones, and at the end of the run across all replicas. */
 export const compaction: Invariant = {
   name: "compaction",
   source: "Kafka's log compaction; KAFKA-13194; KAFKA-14055",
-  says: "Compaction removes a record only if a later record with the same key is committed, and never removes records of an open transaction. Remaining records keep their offsets and content. Tombstones and transaction markers are removed only when no replica can still contain the records that they apply to.",
+  says: "Compaction removes a record only if a later record with the same key is committed, and never removes records of an open transaction. Remaining records keep their offsets and content. A rewritten segment gains records only in place of a torn write, as the batches that were first written. Tombstones and transaction markers are removed only when no replica can still contain the records that they apply to.",
   watch(run, { logs, metadata, uncommitted }, violate) {
     const isExcused = ({ node, facts, damage }: LogReplica) =>
       damage !== null || facts.diverged.has(node) || run.isCorrupt(node);
     const recordsOf = (replica: LogReplica | null): readonly LoggedRecord[] =>
-      replica === null ? [] : replica.segments.flatMap(({ bytes }) => [...loggedRecords(bytes)]);
+      replica?.segments.flatMap(recordsIn) ?? [];
 
     function check(replica: LogReplica, old: readonly SegmentBytes[], fresh: SegmentBytes): string | null {
       const { facts } = replica;
-      const left = new Map([...loggedRecords(fresh.bytes)].map((record) => [record.offset, record]));
+      const left = new Map(recordsIn(fresh).map((record) => [record.offset, record]));
       const gone: LoggedRecord[] = [];
-      for (const record of old.flatMap(({ bytes }) => [...loggedRecords(bytes)])) {
+      for (const record of old.flatMap(recordsIn)) {
         const now = left.get(record.offset);
         left.delete(record.offset);
         if (now === undefined) gone.push(record);
         else if (now.checksum !== record.checksum) return `changes the record at ${record.offset}`;
       }
-      for (const { offset } of left.values()) return `adds a record at ${offset}`;
+      for (const { base, last, crc } of left.size === 0 ? [] : batchesIn(fresh)) {
+        const added = [...left.keys()].find((offset) => offset >= base && offset <= last);
+        if (added === undefined) continue;
+        if (!old.some((segment) => isTornAt(segment, added))) return `adds a record at ${added}`;
+        // A compacted source may lack a tombstone whose older value this replica still has.
+        if (!facts.at(base).some((fact) => fact.crc === crc)) return `fills a hole with an altered batch at ${base}`;
+      }
       if (gone.length === 0) return null;
       const beyond = gone.find(({ offset }) => offset >= facts.committedEnd);
       if (beyond !== undefined)
@@ -65,7 +72,8 @@ export const compaction: Invariant = {
         if (other === null || other.end > record.offset || isExcused(other)) continue;
         const isEnded = (one: LoggedRecord) =>
           record.end === null ? one.key === record.key && !one.deletes : one.producerId === record.producerId;
-        const last = recordsOf(other).findLast(isEnded);
+        // Its log ends before a torn write, whatever follows the hole.
+        const last = recordsOf(other).findLast((one) => one.offset < record.offset && isEnded(one));
         if (last !== undefined && last.end === null) return id;
       }
       return null;
@@ -98,6 +106,26 @@ export const compaction: Invariant = {
     };
   },
 };
+
+/** Skips torn writes, which recovery keeps until a repair replaces them. They do not count as a replica's damage. */
+function batchesIn({ bytes }: SegmentBytes): readonly StoredBatch[] {
+  const batches: StoredBatch[] = [];
+  for (const batch of intactBatches(bytes, null))
+    if (batch.base > (batches.at(-1)?.last ?? -1) || !lacksFirstPage(bytes, batch.at)) batches.push(batch);
+  return batches;
+}
+
+function recordsIn(segment: SegmentBytes): readonly LoggedRecord[] {
+  return batchesIn(segment).flatMap(({ at, end }) => [...loggedRecords(segment.bytes.subarray(at, end))]);
+}
+
+/** Whether the file has bytes of no intact batch where this offset belongs. A gap that compaction left has none. */
+function isTornAt(segment: SegmentBytes, offset: number): boolean {
+  const batches = batchesIn(segment);
+  const before = batches.findLast(({ base }) => base <= offset);
+  const after = batches.find(({ last }) => last >= offset);
+  return offset >= segment.base && (before?.end ?? 0) < (after?.at ?? segment.bytes.length);
+}
 
 function merged(some: readonly LoggedRecord[], others: readonly LoggedRecord[]): readonly LoggedRecord[] {
   return [...some, ...others].sort((a, b) => a.offset - b.offset);

@@ -7,7 +7,7 @@ import {
   readBatchHeader,
   sizeAt,
 } from "../../../protocol/records/batch.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import { type FileContent, PAGE_BYTES } from "../../sim-host/file-page-cache.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { BatchIdentity, ReplicaDamage } from "./damaged-replicas.js";
 import { numbered, type View } from "./segment-directory.js";
@@ -49,6 +49,14 @@ export function nextIntactBatch(bytes: Buffer, from: number, damage: ReplicaDama
 export function* intactBatches(bytes: Buffer, damage: ReplicaDamage | null): Iterable<StoredBatch> {
   for (let one = nextIntactBatch(bytes, 0, damage); one !== null; one = nextIntactBatch(bytes, one.end, damage))
     yield one;
+}
+
+/**
+ * A power loss may drop a page that holds only the offset field of a batch. The torn batch still has a valid checksum.
+ */
+export function lacksFirstPage(bytes: Buffer, at: number): boolean {
+  const inPage = PAGE_BYTES - (at % PAGE_BYTES);
+  return inPage < HEADER_BYTES && bytes.subarray(at, at + inPage).every((byte) => byte === 0);
 }
 
 /** A repair replaces corrupt records below the log start offset with such a batch. It is a copy of nothing. */

@@ -2,12 +2,12 @@
 import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
 import { readControlRecord } from "../../../protocol/records/control-records.js";
 import { eachRecord } from "../../../protocol/records/record-reader.js";
-import { type FileContent, PAGE_BYTES } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-page-cache.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import { DamagedReplicas, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
-import { isFiller, nextIntactBatch } from "./intact-batches.js";
+import { isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./event-emitter.js";
 import type { BatchFact, PartitionBatches } from "./partition-batches.js";
@@ -37,7 +37,7 @@ export class LogEvents {
   }>();
   /** Emitted when a node truncates its log, with the removed batches in offset order. */
   readonly onCut = new Listeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
-  /** Compaction replaced segments by a new one. */
+  /** Compaction or a repair replaced segments of a compacted log by a new one. */
   readonly onCompacted = new Listeners<{
     readonly replica: LogReplica;
     readonly old: readonly SegmentBytes[];
@@ -423,12 +423,4 @@ function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number 
     else high = middle;
   }
   return low;
-}
-
-/**
- * A power loss may drop a page that holds only the offset field of a batch. The torn batch still has a valid checksum.
- */
-function lacksFirstPage(bytes: Buffer, at: number): boolean {
-  const inPage = PAGE_BYTES - (at % PAGE_BYTES);
-  return inPage < HEADER_BYTES && bytes.subarray(at, at + inPage).every((byte) => byte === 0);
 }

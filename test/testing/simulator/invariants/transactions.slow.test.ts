@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { TransactionLogValue } from "../../../../src/protocol/wire/internal/transaction-log.js";
 import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/batch-builder.js";
@@ -46,6 +46,11 @@ class Log {
   empty(): void {
     this.stage.truncate(this.node, this.#path, 0);
     this.#size = this.#next = 0;
+  }
+
+  /** Zeroes bytes of the segment, as a power loss does with unsynced pages. */
+  tear(from: number, end: number): void {
+    this.stage.write(this.node, this.#path, from, new Uint8Array(end - from));
   }
 
   commit(): void {
@@ -210,4 +215,51 @@ test("compaction: the last value of a key goes, a record changes, or an open tra
   expect(play([a], { transactional: true, producer: { ...PRODUCER, sequence: 0 } })[0]).toContain(
     "of an open transaction",
   );
+});
+
+describe("compaction: a rewritten segment", () => {
+  const batch = (offset: number, keys = ["x", "y"]) =>
+    buildBatch(
+      keys.map((key) => ({ key: Buffer.from(`${key}${offset}`), value: Buffer.from("value"), timestamp: 1 })),
+      { baseOffset: offset, leaderEpoch: 0 },
+    );
+  const [a, b, c, d] = [batch(0), batch(2), batch(4), batch(6)];
+  const size = a.length;
+  const play = (torn: readonly [number, number], left: readonly Uint8Array[]) => {
+    const stage = new Stage(compaction);
+    const log = new Log(stage, 1, "__table");
+    for (const one of [a, b, c]) log.add(one, 2);
+    log.commit();
+    log.tear(...torn);
+    log.compact(...left);
+    return stage.violations;
+  };
+
+  test.each([
+    ["the first batch", [0, size]],
+    ["a later batch", [size, 2 * size]],
+    ["the records of a batch", [2 * size - 20, 2 * size]],
+    ["one value", [2 * size - 4, 2 * size - 2]],
+    ["the last batch", [2 * size, 3 * size]],
+  ] as const)("may restore %s after a torn write", (_, torn) => {
+    expect(play(torn, [a, b, c])).toEqual([]);
+  });
+
+  test.each([
+    ["add a record outside the hole", [a, b, c, d], "adds a record at 6"],
+    ["drop a batch after the hole", [a, b], "removes offset 4"],
+    ["fill the hole with a part of its batch", [a, batch(2, ["x"]), c], "an altered batch at 2"],
+  ])("must not %s", (_, left, text) => {
+    expect(play([size, 2 * size], left)).toEqual([expect.stringContaining(text)]);
+  });
+
+  test("must not restore a record that compaction has removed", () => {
+    const stage = new Stage(compaction);
+    const [leader, follower] = [new Log(stage, 1, "__table"), new Log(stage, 2, "__table")];
+    for (const one of [a, b, c]) leader.add(one, 2);
+    follower.add(a, 4);
+    follower.add(c, 2);
+    follower.compact(a, b, c);
+    expect(stage.violations).toEqual([expect.stringContaining("adds a record at 2")]);
+  });
 });
