@@ -126,9 +126,12 @@ export const producerState: Invariant = {
       }
       // A damaged snapshot is rebuilt from the local batches, or else from the current state, which lacks the earlier
       // batches of a producer that has written since.
+      // So is the snapshot that replaces deleted, corrupt batches.
+      const isLost = logs.damaged.lostSnapshots.has(facts.name);
+      const isDerived = isLost || logs.damaged.wasDestroyed(replica.node, facts, 0, Math.min(offset, facts.start));
       const isRebuilt = ({ producerId, last }: BatchFact) =>
-        logs.damaged.lostSnapshots.has(facts.name) &&
-        (last < start || [...replica.from(offset, Infinity)].some((one) => one.producerId === producerId));
+        (isLost && last < start) ||
+        (isDerived && [...replica.from(offset, Infinity)].some((one) => one.producerId === producerId));
       const missing = [...made].find(([id, { fact }]) => !kept.has(id) && !mayLack(fact) && !isRebuilt(fact));
       if (missing !== undefined)
         violate(`node ${replica.node} has no state of producer ${missing[0]} in ${path}, but its log has one`);
