@@ -48,8 +48,8 @@ export type RepairStep =
   | { readonly do: "refetch" }
   /** Truncate a torn write. `resigns`: another replica may then have the longer log, so the election is repeated. */
   | { readonly do: "truncate"; readonly to: number; readonly resigns: boolean }
-  /** The records below `to` are deleted on the leader, only in the bucket, or on no replica. */
-  | { readonly do: "raise-start"; readonly to: number; readonly cause: "leader" | "tier" | "missing-files" };
+  /** The records below `to` are deleted on the leader or on a peer, only in the bucket, or on no replica. */
+  | { readonly do: "raise-start"; readonly to: number; readonly cause: "leader" | "peer" | "tier" | "missing-files" };
 
 const WAIT: RepairStep = { do: "wait", isExpected: true };
 
@@ -66,10 +66,26 @@ export function awaitsAnswer({ gaps, isr, tornFrom }: Pick<RepairFacts, "gaps" |
   return gaps.some(({ answers }) => [...answers].some(isAwaited));
 }
 
+/**
+ * A crash may have cost this replica a log start offset that the others have saved. Nobody supplies the gap then, and
+ * truncating at it would remove records that were not deleted.
+ */
+function skipDeleted({ next, answers }: Gap): RepairStep | null {
+  const all = [...answers.values()];
+  const isDeleted = all.every(isLost) && all.some((answer) => answer.is === "deleted" && answer.start >= next);
+  return isDeleted ? { do: "raise-start", to: next, cause: "peer" } : null;
+}
+
+function isLost({ is }: Answer): boolean {
+  return is === "corrupt" || is === "deleted" || is === "absent";
+}
+
 function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   if (facts.failure !== null) return { do: "truncate", to: tornFrom, resigns: true };
   const gap = facts.gaps.find(({ base }) => base === tornFrom);
   if (gap === undefined) return WAIT;
+  const skip = skipDeleted(gap);
+  if (skip !== null) return skip;
   // Otherwise the records may be committed, and the replica that is away would discard their last copy.
   const mayTimeOut = facts.acceptsLoss || facts.complete.some((id) => gap.answers.get(id)?.is === "absent");
   if (awaitsAnswer(facts) && !(mayTimeOut && facts.waitedMs >= HANDOVER_AFTER_MS)) return WAIT;
@@ -89,12 +105,12 @@ function asLeader({ isr, gaps, failure, tieredEnd, waitedMs }: RepairFacts): Rep
     ((answer?.is === "silent" || answer?.is === "uncommitted") && waitedMs >= HANDOVER_AFTER_MS);
   if (gaps.some(({ answers }) => isr.some((id) => mayServe(answers.get(id))))) return { do: "report-loss" };
   if (first.base < tieredEnd) return { do: "raise-start", to: Math.min(first.next, tieredEnd), cause: "tier" };
-  const isLost = ({ is }: Answer) => is === "corrupt" || is === "deleted" || is === "absent";
   if (first.isMissingOldest && [...first.answers.values()].every(isLost))
     return { do: "raise-start", to: first.next, cause: "missing-files" };
   const maySupply = (answer: Answer) =>
     answer.is === "compacted" ? answer.isIntact : !isLost(answer) && answer.is !== "outdated";
-  return { do: "wait", isExpected: gaps.some(({ answers }) => [...answers.values()].some(maySupply)) };
+  const isExpected = gaps.some(({ answers }) => [...answers.values()].some(maySupply));
+  return skipDeleted(first) ?? { do: "wait", isExpected };
 }
 
 function asFollower({ gaps, failure, tieredEnd, highWatermark }: RepairFacts, leader: NodeId): RepairStep {

@@ -187,7 +187,8 @@ export class ReplicaRepair {
       case "refetch":
         return this.#refetch(segments, sources);
       case "raise-start":
-        if (step.cause === "leader") await log.raiseStart(offset(Math.min(step.to, log.end)));
+        if (step.cause === "peer") replica.raiseHighWatermark(step.to); // only committed records are deleted
+        if (step.cause === "leader" || step.cause === "peer") await log.raiseStart(offset(Math.min(step.to, log.end)));
         else if (step.cause === "tier") {
           const end = (await this.parts.tier?.confirmUploaded(replica, step.to)) ?? 0;
           if (replica.role === role && !replica.busy) await log.dropLocal(Math.min(end, log.end));
