@@ -64,6 +64,7 @@ test.each([
   ["a batch whose offset a power loss has torn off is cut at the start", "offset-torn-off-a-batch"],
   ["a simulated producer sends its last batch after answers that arrive together", "answers-arrive-together"],
   ["a share group owes no record that an earlier leader's retention has deleted", "deleted-by-an-earlier-leader"],
+  ["a power loss may restore some segments that no leader has deleted yet", "some-deleted-segments-return"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

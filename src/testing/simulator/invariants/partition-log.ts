@@ -2,7 +2,6 @@
  * Invariants of partition logs: acknowledged records are durable and retained, and consumers see only committed
  * records.
  */
-import { decodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
 import type { SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../find-active-controller.js";
 import { explainsLack, isDestroyed, type ReplicaDamage } from "../probes/damaged-replicas.js";
@@ -31,7 +30,7 @@ export const ackedDurable: Invariant = {
       // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted
       // the point where the logs diverge.
       const isKept = batch !== null && replica !== null && batch.base >= Math.max(facts.start, replica.start);
-      return isKept && !replica.holds(batch, view) && !isOffloaded(run.cluster.node(id), replica, batch)
+      return isKept && !replica.holds(batch, view) && batch.last >= replica.deletedEnd
         ? `node ${id} has a different batch at ${batch.base}`
         : null;
     };
@@ -183,7 +182,7 @@ export const noTruncationBelowHw: Invariant = {
           fact.last < Math.min(facts.committedEnd, keptBelow) &&
           facts.isCommitted(fact) &&
           !isDestroyed(replica.damage, fact) && // the probe still sees a batch in a bad sector
-          !(wasDamaged && fact.last < checkpointedStart(run.cluster.node(node), replica)), // see `isFiller`
+          !(wasDamaged && fact.last < replica.checkpointedStart), // see `isFiller`
       );
       if (lost !== undefined && !isOvertaken(replica, lost))
         violate(
@@ -219,7 +218,7 @@ export const committedKept: Invariant = {
       for (let i = first; i < facts.committed.length; i++) {
         const fact = facts.committed[i];
         if (fact === undefined || fact.base < replica.start || replica.holds(fact, view)) continue;
-        if (isOffloaded(run.cluster.node(replica.node), replica, fact) || explainsLack(replica.damage, fact)) continue;
+        if (fact.last < replica.deletedEnd || explainsLack(replica.damage, fact)) continue;
         // A damaged batch needs no repair once it is deleted, but its file remains until that start is checkpointed.
         const wasDestroyed = logs.damaged.wasDestroyed(replica.node, facts, fact.base, fact.last + 1);
         if (wasDestroyed && fact.last < Math.max(facts.tierEnd, startInMemory(run.cluster.node(replica.node), facts)))
@@ -269,7 +268,7 @@ export const deletedStaysDeleted: Invariant = {
     const deleted = new Map<PartitionBatches, number>();
     const keptBy = (id: number, facts: PartitionBatches): number => {
       const replica = logs.replicaOf(id, facts);
-      return replica === null ? 0 : Math.max(replica.durableStart, checkpointedStart(run.cluster.node(id), replica));
+      return replica === null ? 0 : Math.max(replica.durableStart, replica.checkpointedStart);
     };
     metadata.onRow.on(({ before, change }) => {
       const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
@@ -303,14 +302,6 @@ export const deletedStaysDeleted: Invariant = {
   },
 };
 
-/**
- * Whether the batch is in tiered storage and below the replica's durable start. A power loss may restore any subset of
- * such deleted segments, which recovery removes again.
- */
-function isOffloaded(node: SimNode, replica: LogReplica, { last }: BatchFact): boolean {
-  return last < replica.facts.tierEnd && last < checkpointedStart(node, replica);
-}
-
 /** Compaction keeps a log's last batch, so a destroyed batch or the lost tail follows each one that it has removed. */
 function precedesLoss(damage: ReplicaDamage | null, { last }: BatchFact): boolean {
   return damage !== null && (damage.tailFrom < Infinity || damage.batches.some(({ base }) => base > last));
@@ -319,14 +310,6 @@ function precedesLoss(damage: ReplicaDamage | null, { last }: BatchFact): boolea
 function startInMemory({ current }: SimNode, { topic, partition }: PartitionBatches): number {
   const rows = current?.broker?.inspectReplicas().partitions;
   return rows?.find((row) => row.topic === topic && row.partition === partition)?.start ?? 0;
-}
-
-/** The log start offset in the durable checkpoint file. */
-function checkpointedStart({ machine }: SimNode, { directory }: LogReplica): number {
-  const slash = directory.lastIndexOf("/");
-  const root = machine.disk.tree.find(directory.slice(0, slash));
-  const file = root?.kind === "directory" ? root.durable.get(LOG_STARTS) : undefined;
-  return file?.kind !== "file" ? 0 : (decodeCheckpoint(file.peekDurable())?.get(directory.slice(slash + 1)) ?? 0);
 }
 
 /** A leader's own high watermark is read before this check, so only followers can fail it. */

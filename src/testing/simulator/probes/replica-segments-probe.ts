@@ -5,6 +5,7 @@ import { eachRecord } from "../../../protocol/records/record-reader.js";
 import type { FileContent } from "../../sim-host/file-page-cache.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { checkpointedStart, markedStart } from "./saved-log-start.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import { DamagedReplicas, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
 import { isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
@@ -82,7 +83,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     readonly node: number,
     readonly directory: string,
     readonly facts: PartitionBatches,
-    disk: MachineDisk,
+    private readonly disk: MachineDisk,
     private readonly tracked: Map<FileContent, LogReplica>,
     private readonly events: LogEvents,
     private readonly journals: Pick<JournalProbe, "redosOf">,
@@ -164,12 +165,12 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   /** End offset of the written log. */
   get end(): number {
-    return endOf(this.written, "written", this.facts, this.damage !== null);
+    return endOf(this.written, "written", this);
   }
 
   /** End offset of the durable log. */
   get durableEnd(): number {
-    return endOf(this.durable, "durable", this.facts, this.damage !== null);
+    return endOf(this.durable, "durable", this);
   }
 
   /** End offset of the log, excluding batches that are only buffered in the process's memory. */
@@ -192,6 +193,18 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
   /** First offset of the durable log. */
   get durableStart(): number {
     return this.durable[0]?.base ?? 0;
+  }
+
+  get checkpointedStart(): number {
+    return checkpointedStart(this.disk, this.directory);
+  }
+
+  /**
+   * The offset below which the replica has durably deleted its records, possibly before any leader did. A power loss
+   * may restore any subset of those segments, which recovery removes again. `retention` checks the offset itself.
+   */
+  get deletedEnd(): number {
+    return Math.max(this.checkpointedStart, markedStart(this.disk, this.directory));
   }
 
   /** Whether the replica has this batch, or had it before compaction. */
@@ -400,16 +413,13 @@ function bytesOf({ base, content }: RecordFile<BatchFact>): SegmentBytes {
  * Returns the end offset of the newest segment that is contiguous with its predecessor. A log that was reset to its
  * leader's start offset or to the end of the tier begins there, even if the deletion of older segments is not durable.
  */
-function endOf(
-  files: readonly RecordFile<BatchFact>[],
-  view: View,
-  { start, tierEnd }: PartitionBatches,
-  hasGaps: boolean,
-): number {
+function endOf(files: readonly RecordFile<BatchFact>[], view: View, replica: LogReplica): number {
+  const { start, tierEnd } = replica.facts;
   const end = (file: RecordFile<BatchFact>) => (file[view].at(-1)?.record.last ?? file.base - 1) + 1;
   const newest = files.findLast((file, i) => {
     const before = files[i - 1];
-    return hasGaps || before === undefined || file.base <= Math.max(start, tierEnd) || end(before) >= file.base;
+    if (before === undefined || end(before) >= file.base || replica.damage !== null) return true;
+    return file.base <= Math.max(start, tierEnd, replica.deletedEnd);
   });
   return newest === undefined ? 0 : end(newest);
 }
