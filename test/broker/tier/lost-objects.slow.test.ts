@@ -266,3 +266,31 @@ test("a failing object is retried alone, under its key", async () => {
   expect(puts.filter((key) => !key.endsWith(".2.log"))).toHaveLength(stage.keys(".log").length - 1);
   expect(await stage.read()).toEqual(range(0, 22));
 });
+
+test.each([
+  { lost: "before", segment: 1, start: 0 },
+  { lost: "at the start of", segment: 2, start: 0 },
+  { lost: "within", segment: 3, start: 12 },
+  { lost: "after", segment: 4, start: 16 },
+])(
+  "with a lost object $lost a corrupt range, a repair deletes local records only if that helps",
+  async ({ segment, start }) => {
+    const stage = await TieredStage.make(KEPT, [1], { "kontiki.remote.log.delete.delay.ms": "900000" });
+    for (const count of [5, 4, 4, 4, 4]) await uploaded(stage, count);
+    await stage.stop();
+    for (const base of ["08", "12"])
+      stage.cluster.node(1).machine.disk.tree.unlink(`/data/t-0/${"0".repeat(18)}${base}.log`);
+    const key = stage.keys(".log")[segment] ?? "";
+    const intact = stage.bucket.objects.get(key) as Uint8Array;
+    damage(stage, [key], "remove");
+    stage.bucket.inject({ outage: "deny", when: ({ op }) => op === "put" }); // no upload replaces the object
+    await stage.restart();
+    await stage.fetch({ t: 8 });
+    await stage.sim.sleep(10_000);
+    expect(stage.replica().log.start).toBe(start);
+
+    stage.bucket.objects.set(key, intact);
+    await stage.until("the bucket replaces the range", () => stage.replica().log.start === 16);
+    expect(await stage.read()).toEqual(range(0, 21));
+  },
+);

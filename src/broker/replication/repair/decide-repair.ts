@@ -48,8 +48,10 @@ export type RepairStep =
   | { readonly do: "refetch" }
   /** Truncate a torn write. `resigns`: another replica may then have the longer log, so the election is repeated. */
   | { readonly do: "truncate"; readonly to: number; readonly resigns: boolean }
-  /** The records below `to` are deleted on the leader or on a peer, only in the bucket, or on no replica. */
-  | { readonly do: "raise-start"; readonly to: number; readonly cause: "leader" | "peer" | "tier" | "missing-files" };
+  /** Only the bucket has the offsets [from, to). Deleting the local log up to there sends their reads to it. */
+  | { readonly do: "use-bucket"; readonly from: number; readonly to: number }
+  /** The records below `to` are deleted on the leader or on a peer, or are on no replica. */
+  | { readonly do: "raise-start"; readonly to: number; readonly cause: "leader" | "peer" | "missing-files" };
 
 const WAIT: RepairStep = { do: "wait", isExpected: true };
 
@@ -104,7 +106,7 @@ function asLeader({ isr, gaps, failure, tieredEnd, waitedMs }: RepairFacts): Rep
     (answer?.is === "compacted" && answer.isIntact) ||
     ((answer?.is === "silent" || answer?.is === "uncommitted") && waitedMs >= HANDOVER_AFTER_MS);
   if (gaps.some(({ answers }) => isr.some((id) => mayServe(answers.get(id))))) return { do: "report-loss" };
-  if (first.base < tieredEnd) return { do: "raise-start", to: Math.min(first.next, tieredEnd), cause: "tier" };
+  if (first.base < tieredEnd) return { do: "use-bucket", from: first.base, to: Math.min(first.next, tieredEnd) };
   if (first.isMissingOldest && [...first.answers.values()].every(isLost))
     return { do: "raise-start", to: first.next, cause: "missing-files" };
   const maySupply = (answer: Answer) =>
@@ -123,5 +125,5 @@ function asFollower({ gaps, failure, tieredEnd, highWatermark }: RepairFacts, le
   const deleted = Math.min(answer.start, highWatermark);
   if (deleted > gap.base) return { do: "raise-start", to: deleted, cause: "leader" };
   const tiered = Math.min(gap.next, tieredEnd, highWatermark);
-  return tiered > gap.base ? { do: "raise-start", to: tiered, cause: "tier" } : { do: "refetch" };
+  return tiered > gap.base ? { do: "use-bucket", from: gap.base, to: tiered } : { do: "refetch" };
 }

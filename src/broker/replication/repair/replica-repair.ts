@@ -186,13 +186,16 @@ export class ReplicaRepair {
         return this.#truncateTorn(step.to, step.resigns && partition.replicas.length > 1);
       case "refetch":
         return this.#refetch(segments, sources);
+      case "use-bucket": {
+        const end = (await this.parts.tier?.confirmUploaded(replica, step.to)) ?? 0;
+        // A lost object may end the confirmed offsets before the gap. Deleting those would repair nothing.
+        if (end > step.from && replica.role === role && !replica.busy) await log.dropLocal(Math.min(end, log.end));
+        return log.start > start ? "progress" : "wait";
+      }
       case "raise-start":
         if (step.cause === "peer") replica.raiseHighWatermark(step.to); // only committed records are deleted
         if (step.cause === "leader" || step.cause === "peer") await log.raiseStart(offset(Math.min(step.to, log.end)));
-        else if (step.cause === "tier") {
-          const end = (await this.parts.tier?.confirmUploaded(replica, step.to)) ?? 0;
-          if (replica.role === role && !replica.busy) await log.dropLocal(Math.min(end, log.end));
-        } else await skipMissingFiles(world, replica, step.to, partition);
+        else await skipMissingFiles(world, replica, step.to, partition);
         return log.start > start ? "progress" : "wait";
     }
   }

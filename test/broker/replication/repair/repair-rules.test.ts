@@ -83,7 +83,7 @@ describe("a range that no replica has supplied", () => {
     ["keeps the start while a replica is down", CORRUPT, SILENT, OLDEST, wait(true)],
     ["keeps the start if a replica cannot be asked", CORRUPT, { is: "outdated" }, OLDEST, wait(false)],
     ["keeps the start if a compacted log has it", compacted(false), CORRUPT, OLDEST, wait(false)],
-    ["is read from the bucket", deleted(0), deleted(0), { tieredEnd: 15 }, raise(15, "tier")],
+    ["is read from the bucket", deleted(0), deleted(0), { tieredEnd: 15 }, { do: "use-bucket", from: 10, to: 15 }],
     ["is truncated if it may be torn, and nobody has it", CORRUPT, { is: "absent" }, TORN, truncate(false)],
     ["is skipped if another replica has deleted it", deleted(20), CORRUPT, {}, raise(20, "peer")],
     ["is skipped, not truncated, if it is torn and deleted", deleted(25), CORRUPT, TORN, raise(20, "peer")],
