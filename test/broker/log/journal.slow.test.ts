@@ -554,6 +554,30 @@ describe("the journal file", () => {
     }
   });
 
+  test.each([
+    [JOURNAL, { is: "removed" }],
+    [SECOND, { is: "removed" }],
+    [JOURNAL, { is: "shortened", size: 0 }],
+    [JOURNAL, null],
+  ] as const)("under load is replaced within 10 s only if it is damaged: %s, %j", async (path, damage) => {
+    const { machine, start } = stage();
+    const { logs, journal, lines } = await start(2);
+    await warmUp(logs);
+    if (damage !== null) machine.disk.damage(path, damage);
+    for (let i = 0; i < 22; i++) await Promise.all([round(logs), sim.sleep(500)]);
+    await warmUp(logs);
+    const { frames } = journal;
+    await round(logs);
+    expect(journal.frames).toBe(frames + 1);
+    const before = logs.map((log) => readAll(log));
+
+    machine.powerLoss("none");
+    const after = await start(2);
+    expect(after.logs.map((log) => readAll(log))).toEqual(before);
+    expect(after.lines).toEqual([]);
+    expect(lines).toMatchObject(damage === null ? [] : [{ path }]);
+  });
+
   test("that a killed process has removed does not come back after a power loss", async () => {
     const { machine, open } = stage(1, {}, "any");
     await warmUp((await open(2)).logs);

@@ -46,6 +46,8 @@ export class JournalFile {
   #position = 0;
   /** The file's length, including preallocated zeros and stale frames. */
   #size = 0;
+  /** Whether the file was too short before an extension, which hides the truncation by filling the gap with zeros. */
+  #wasTruncated = false;
   /** Invariant: true whenever a frame is written. Recovery ignores frames that do not match the header on disk. */
   #isHeaderDurable = false;
 
@@ -106,6 +108,20 @@ export class JournalFile {
     return this.#file.sync();
   }
 
+  /** Whether the path still has a file of the written length. Writes and syncs of a deleted file succeed. */
+  isInPlace(): boolean {
+    let file: DiskFile | undefined;
+    try {
+      file = this.services.world.disk.open(this.path, { readOnly: true });
+      return !this.#wasTruncated && file.size() >= this.#size;
+    } catch (error) {
+      if (!(error instanceof DiskFault)) throw error;
+      return error.code !== "missing"; // a failing disk also fails the next frame
+    } finally {
+      file?.close();
+    }
+  }
+
   remove(): Promise<void> {
     this.#file.close();
     return unlinkDurably(this.services.disk, this.path);
@@ -115,6 +131,7 @@ export class JournalFile {
     const end = this.#position + bytes.length;
     if (end <= this.#size) this.#file.writeAt(this.#position, [bytes]);
     else {
+      this.#wasTruncated ||= this.#file.size() < this.#size;
       // Zeros are wasted after a large frame: another one of its size extends the file anyway.
       const aheadBytes = bytes.length > GROWTH_MAX_BYTES ? 0 : Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end);
       const zeros = ZEROS.subarray(0, Math.max(0, aheadBytes));

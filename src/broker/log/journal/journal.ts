@@ -124,7 +124,7 @@ export class Journal {
   /** The file in which a frame's fsync is running. At most one frame is unsynced at a time. */
   #syncing: JournalFile | null = null;
   readonly #commitSoon: () => void;
-  /** The timer that removes an unused journal. */
+  /** The timer that removes an unused or damaged journal. */
   #idle: Timer | null = null;
   /** Counts the recent small syncs made without a journal, for BEGIN_AFTER. */
   #unjournaled = { sinceMs: -Infinity, syncs: 0 };
@@ -264,7 +264,7 @@ export class Journal {
   async #run(maxBytes: number, hasHalves: boolean): Promise<void> {
     const files: JournalFile[] = [];
     const generations: Generation[] = [];
-    this.#watchIdle();
+    this.#watch(files);
     // Created first, so that the halves' directory sync covers it: recovery detects a missing half by this file.
     const heldBytes = Math.min(Math.floor(maxBytes * BUFFERED_MAX.share), BUFFERED_MAX.bytes);
     if (hasHalves) this.#reservation = new SpaceReservation(this.services, heldBytes);
@@ -452,11 +452,16 @@ export class Journal {
     );
   }
 
-  #watchIdle(): void {
+  /** Removes an idle journal, and one that recovery could not replay. Further load creates new files. */
+  #watch(files: readonly JournalFile[]): void {
     const { frames } = this;
-    this.#idle = this.services.world.clock.after(IDLE_MS, () => {
-      if (this.frames === frames) this.#remove();
-      this.#watchIdle();
+    const { clock, logger } = this.services.world;
+    this.#idle = clock.after(IDLE_MS, () => {
+      const lost = files.find((file) => !file.isInPlace());
+      if (lost !== undefined && !this.#isRemoving)
+        logger.warn({ path: lost.path }, "journal file was deleted or truncated: flushing its records to the segments");
+      if (lost !== undefined || this.frames === frames) this.#remove();
+      this.#watch(files);
     });
   }
 }
