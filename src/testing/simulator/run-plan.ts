@@ -308,6 +308,7 @@ class Running {
     this.options.watcher?.afterEvent(this.#cluster, this.#activeFaults);
     if (this.#isOver()) return;
     this.#corruption.replicas.checkUnlinked();
+    this.#corruption.replicas.checkJournals();
     for (const look of this.#onEvent) look();
     const { nowMs, scheduler } = this.#sim;
     if (scheduler.count > (this.options.maxEvents ?? MAX_EVENTS)) this.#violate("cap", `${scheduler.count} events`);

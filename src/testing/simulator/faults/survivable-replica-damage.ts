@@ -63,11 +63,20 @@ interface Repair {
   goal: { readonly epoch: number; readonly end: number } | null;
 }
 
+/** A damaged journal file to which a broker still writes. */
+interface OpenJournal {
+  readonly node: SimNode;
+  readonly root: string;
+  readonly content: FileContent;
+  readonly isSilent: boolean;
+}
+
 export class ReplicaDamageTracker {
   readonly damaged = new DamagedReplicas();
   /** The damaged indexes, snapshots and epoch checkpoints. */
   readonly derivedFiles = new WeakSet<FileContent>();
   readonly #repairs = new Map<ReplicaDamage, Repair>();
+  readonly #openJournals = new Set<OpenJournal>();
   #image: MetadataImage | null = null;
 
   /** @param reassigned the topics that clients reassign */
@@ -178,19 +187,42 @@ export class ReplicaDamageTracker {
       redos
         .filter((redo) => `${parentDirectory(path)}/${parentDirectory(redo.path)}` === replica.directory)
         .reduce((first, { bytes }) => Math.min(first, baseOffsetAt(bytes)), recoveryPointOf(replica));
-    const affected = this.replicasOn(node)
-      .filter(({ directory }) => parentDirectory(directory) === parentDirectory(path))
-      .map((replica) => ({
-        replica,
-        loss: { batches: [], tailFrom: tailOf(replica), isSilent: how.is !== "flipped" },
-      }));
+    const [root, isSilent] = [parentDirectory(path), how.is !== "flipped"];
+    const affected = this.#replicasIn(node, root).map((replica) => ({
+      replica,
+      loss: { batches: [], tailFrom: tailOf(replica), isSilent },
+    }));
     if (affected.length === 0 || !affected.every(({ replica, loss }) => this.survives(replica, loss))) return false;
     for (const { replica, loss } of affected)
       if (node.isUp) this.#repairOf(this.#add(replica, loss)).unaware = node.current;
       else this.#add(replica, loss);
+    const content = node.machine.disk.tree.findFile(path);
+    if (node.isUp && content !== null) this.#openJournals.add({ node, root, content, isSilent });
     node.machine.disk.damage(path, how);
     this.damaged.onJournalDamaged.emit(node.id);
     return true;
+  }
+
+  /** Called after each event. Until the broker closes a damaged journal, it also affects the replicas that arrive. */
+  checkJournals(): void {
+    for (const journal of this.#openJournals) {
+      const { node, root, content, isSilent } = journal;
+      if (content.open === 0 || !node.isUp) {
+        this.#openJournals.delete(journal);
+        continue;
+      }
+      for (const replica of this.#replicasIn(node, root)) {
+        const known = this.#damageOf(node.id, replica.state);
+        if (known !== null && this.#repairOf(known).unaware === node.current) continue;
+        const synced = this.segmentsOf(replica, "durable").flatMap(({ batches }) => batches);
+        const loss = { batches: [], tailFrom: (synced.at(-1)?.last ?? -1) + 1, isSilent };
+        this.#repairOf(this.#add(replica, loss)).unaware = node.current;
+      }
+    }
+  }
+
+  #replicasIn(node: SimNode, root: string): readonly StoredReplica[] {
+    return this.replicasOn(node).filter(({ directory }) => parentDirectory(directory) === root);
   }
 
   // ---- repairs
