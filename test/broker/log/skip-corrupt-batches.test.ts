@@ -8,7 +8,7 @@ import type { Segment } from "../../../src/broker/log/segment.js";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
 import { FIELD_AT, stampBase } from "../../../src/protocol/records/batch.js";
 import { drawsFrom, type Draw } from "../../draws.js";
-import { copy, damageIn, flipped, FOLDER, modelOf, STOPS, type Batch } from "./flipped-logs.js";
+import { copy, damageIn, flipped, FOLDER, modelOf, opened, STOPS, type Batch } from "./flipped-logs.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { batch as newBatch, Incarnation, openLog, synced } from "./world.js";
 
@@ -68,6 +68,29 @@ test.each(STOPS)("a log serves its intact batches, and no others, between corrup
     life.kill();
   }
   expect(failed).toEqual([]);
+});
+
+test.each([
+  ["in the last segment", 13, { 14: 100 }],
+  ["at the end of a segment", 5, { 6: 100 }],
+  ["before a wholly corrupt segment", 5, { 6: 100, 7: 100, 8: 100, 9: 100, 10: 100, 11: 100 }],
+  ["before another raised epoch", 1, { 2: 12 }],
+])("recovery finds a raised leader epoch that corrupt batches follow: %s", async (_, raised, others) => {
+  const model = await modelOf("plain", "crash");
+  const disk = model.disk.afterPowerLoss("everything");
+  const damage = Object.entries({ [raised]: 13, ...others }); // bytes 12 to 15 are the leader epoch
+  for (const [i, byte] of damage) {
+    const { path, position } = model.batches[Number(i)] as Batch;
+    const at = position + byte;
+    disk.damage(path, (bytes) => bytes.fill((bytes[at] ?? 0) ^ 32, at, at + 1));
+  }
+  const { log, life } = await opened(model, disk);
+  const corrupt = model.batches.flatMap(({ baseOffset }, i) =>
+    log.repair.intactFrom(baseOffset) > baseOffset ? [i] : [],
+  );
+  expect(corrupt).toEqual(damage.map(([i]) => Number(i)));
+  expect([log.end, log.lastEpoch]).toEqual([model.end, model.batches.at(-1)?.leaderEpoch]);
+  life.kill();
 });
 
 test("the corrupt range of a compacted log begins at the first of two raised base offsets", async () => {

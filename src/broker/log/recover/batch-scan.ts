@@ -66,7 +66,7 @@ export interface ScanOptions {
   readonly isEpochRight?: (
     header: BatchHeader,
     next: () => Promise<NextSegment | null>,
-  ) => Promise<boolean> | boolean | null;
+  ) => Promise<boolean | null> | boolean | null;
   /** Whether to skip this batch's checksum verification. */
   readonly isExempt?: (header: BatchHeader) => boolean;
   /** Whether to verify checksums, as well as the header fields that they do not cover. */
@@ -124,8 +124,9 @@ export async function scanBatches(
       )
         return { position, reason: "bad-offset" };
       if (options.checksums) {
-        const known = options.isEpochRight?.(header, () => nextOf(file, position + header.bytes, options)) ?? null;
-        if (known !== null && known !== true && !(await known)) return { position, reason: "bad-header" };
+        const answer = options.isEpochRight?.(header, () => nextOf(file, position + header.bytes, options)) ?? null;
+        const known = answer === null || typeof answer === "boolean" ? answer : await answer;
+        if (known === false) return { position, reason: "bad-header" };
         const doubts = { offset: isBehindGap, epoch: known === null && header.leaderEpoch !== epoch };
         if (
           (doubts.offset || doubts.epoch) &&

@@ -6,6 +6,7 @@ import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { classifyBadBatch } from "./torn-tail-or-corruption.js";
 import { placeholderFor, type CorruptRange } from "./corrupt-range.js";
+import { isEpochRaised } from "./later-epochs.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
 import { abortedBelow, indexedPrefix } from "./reindex-start-position.js";
@@ -59,6 +60,8 @@ export interface Cut {
   /** The truncated part may have been acknowledged. */
   readonly doubtful: boolean;
 }
+
+type EpochCheck = NonNullable<ScanOptions["isEpochRight"]>;
 
 export class LogScan {
   readonly #corruptRanges: CorruptRange[] = [];
@@ -144,6 +147,8 @@ export class LogScan {
       if (header.baseOffset >= from) this.#take(segment, header, bytes, at);
       return true;
     };
+    const isEpochRight: EpochCheck = (header, next) =>
+      this.#isEpochRight(header, next) ?? this.#mayBeginEpoch(header, next, segment, size);
     // A segment was complete before the next one was created. One that Kafka compacted may end early, but is not empty.
     const lacksItsEnd = (): boolean =>
       following !== null &&
@@ -158,7 +163,7 @@ export class LogScan {
         to: size,
         minOffset: segment.next,
         compactedTo,
-        isEpochRight: this.#isEpochRight,
+        isEpochRight,
         following,
         gaps: offsetGapsIn({ compactedTo, settings: this.options.settings, services: this.services }),
         contiguousFrom,
@@ -189,7 +194,7 @@ export class LogScan {
    * Verifies a batch's epoch against the epoch checkpoint, which covers all batches below the recovery point. The
    * checkpoint has no checksum, so two consecutive batches that agree with each other override it.
    */
-  readonly #isEpochRight: NonNullable<ScanOptions["isEpochRight"]> = ({ baseOffset, leaderEpoch }, next) => {
+  readonly #isEpochRight: EpochCheck = ({ baseOffset, leaderEpoch }, next) => {
     const { noted, durable } = this.range;
     const listed = baseOffset < durable ? noted.epochAt(baseOffset) : -1;
     if (listed < 0) return null;
@@ -198,6 +203,25 @@ export class LogScan {
       other?.epoch === leaderEpoch && noted.epochAt(other.base) !== leaderEpoch;
     return isWitness(this.#before) || next().then(isWitness);
   };
+
+  /** Rejects a new epoch that later batches contradict. Otherwise null, which leaves the batch to the scan's checks. */
+  #mayBeginEpoch(
+    header: BatchHeader,
+    next: () => Promise<NextSegment | null>,
+    segment: Segment,
+    size: number,
+  ): Promise<false | null> | null {
+    const { epochs, segments } = this.log;
+    if (header.leaderEpoch <= epochs.last || header.leaderEpoch === this.#before?.epoch) return null;
+    return next().then(async (neighbor) => {
+      if (neighbor?.epoch === header.leaderEpoch) return null;
+      const later = [
+        { file: segment.file, from: segment.bytes + header.bytes, to: size },
+        ...segments.slice(segments.indexOf(segment) + 1).map(({ file, bytes }) => ({ file, from: 0, to: bytes })),
+      ];
+      return (await isEpochRaised(this.services.buffers, header, epochs.last, later)) ? false : null;
+    });
+  }
 
   /** Covers a corrupt range with a placeholder. Leader epochs that began inside it come from the epoch checkpoint. */
   #keep(segment: Segment, place: CorruptRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
