@@ -10,7 +10,7 @@ import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { LogDirectories } from "./log-directories.js";
 
 /** Released versions use this file name, so it must not change. */
-const FILE = "kontiki-lax-replicas";
+export const NON_DURABLE_LIST = "kontiki-lax-replicas";
 const RETRY_MS = 1_000;
 
 export class NonDurableReplicas {
@@ -23,7 +23,7 @@ export class NonDurableReplicas {
   /** Called once, before any other method. */
   async load(): Promise<void> {
     await this.directories.each(async ({ path, disk }) => {
-      const bytes = await disk.readFile(`${path}/${FILE}`);
+      const bytes = await disk.readFile(`${path}/${NON_DURABLE_LIST}`);
       for (const line of Buffer.from(bytes ?? [])
         .toString("utf8")
         .split("\n"))
@@ -57,7 +57,8 @@ export class NonDurableReplicas {
     const bytes = Buffer.from(all.map((line) => `${line}\n`).join(""));
     let isWritten = true;
     await this.directories.each(async ({ path, disk }) => {
-      if (!(await unlessExhausted(() => writeFileAtomically(disk, `${path}/${FILE}`, bytes)))) isWritten = false;
+      if (!(await unlessExhausted(() => writeFileAtomically(disk, `${path}/${NON_DURABLE_LIST}`, bytes))))
+        isWritten = false;
     });
     if (!isWritten) await this.directories.world.clock.sleep(RETRY_MS);
     for (const key of isWritten ? all : []) {

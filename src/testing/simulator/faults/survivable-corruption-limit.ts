@@ -181,6 +181,7 @@ export class CorruptionTracker {
     if (file === null || before === undefined) return false;
     // The corruption is recorded before observers see the change.
     this.#declare(id).remains.push(() => remaining(disk.tree, { path, file, position, bit, before }));
+    this.replicas.beforeNodeFileDamage(this.cluster.node(id), path);
     return disk.flipBit(path, position, bit);
   }
 
@@ -195,6 +196,7 @@ export class CorruptionTracker {
       file?.isReadable() === false && machine.disk.tree.files().some((one) => one.file === file);
     this.#declare(id).remains.push(() => (current?.process.ended === false || isUnreadable() ? path : null));
     this.sim.tookEffect("node-file-damaged", machine.name);
+    this.replicas.beforeNodeFileDamage(this.cluster.node(id), path);
     machine.disk.damage(path, damage);
     if (current?.process.ended !== false) machine.disk.observer?.invalidated(machine.disk);
   }

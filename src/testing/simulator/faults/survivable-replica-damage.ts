@@ -12,9 +12,10 @@
  *
  * The conditions are read from the disks, so they can also be checked while the nodes are down.
  */
-import { decodeCheckpoint, RECOVERY_POINTS } from "../../../broker/log/directory/checkpoint-file.js";
+import { decodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "../../../broker/log/directory/checkpoint-file.js";
 import { decodePartitionMetadata, JOURNAL_HALVES, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
 import { decodeJournal } from "../../../broker/log/journal/journal-format.js";
+import { NON_DURABLE_LIST } from "../../../broker/replication/non-durable-replicas.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { baseOffsetAt } from "../../../protocol/records/batch.js";
@@ -33,6 +34,7 @@ import {
   type StoredSegment,
   storedSegments,
 } from "../probes/intact-batches.js";
+import { checkpointedStart } from "../probes/saved-log-start.js";
 
 /** The state of a node's disk as a whole (survivable-corruption-limit.ts). */
 export type DiskState = "intact" | "emptied" | "corrupt";
@@ -201,6 +203,14 @@ export class ReplicaDamageTracker {
     node.machine.disk.damage(path, how);
     this.damaged.onJournalDamaged.emit(node.id);
     return true;
+  }
+
+  /** Called before a fault damages a file of the node as a whole. Records what its replicas forget as a result. */
+  beforeNodeFileDamage(node: SimNode, path: string): void {
+    if (path.endsWith(`/${NON_DURABLE_LIST}`)) this.damaged.lostNonDurableLists.add(node.id);
+    if (!path.endsWith(`/${LOG_STARTS}`)) return;
+    for (const { state, directory } of this.#replicasIn(node, parentDirectory(path)))
+      this.damaged.noteLostStart(node.id, state.topicId, state.index, checkpointedStart(node.machine.disk, directory));
   }
 
   /** Called after each event. Until the broker closes a damaged journal, it also affects the replicas that arrive. */

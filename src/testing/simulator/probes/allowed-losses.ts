@@ -9,6 +9,7 @@
  * The same holds for topics that do not wait for fsync. A replica that has lost its page cache must report that, so
  * such a topic loses records only after its last eligible replica has done so.
  */
+import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
@@ -73,9 +74,30 @@ export class AllowedLosses {
     this.#rollBack(facts, this.#firstLacking(facts, change.isr), change.leaderEpoch);
   }
 
-  /** A damaged tail is lost if no other replica is eligible, or if none has reported its log end in time. */
-  #onElection(facts: PartitionBatches, leader: number, { before, change }: RowChanged): void {
+  /**
+   * A replica whose list of non-durable replicas is damaged reports a power loss only as a crash, and stays eligible.
+   * The election is then clean, but still compares the logs, so it may lose only what no eligible replica has.
+   * @returns whether records are lost
+   */
+  #onUnreportedPowerLoss(facts: PartitionBatches, leader: number, { topic, before, change }: RowChanged): boolean {
     const { run } = this;
+    if (!facts.nonDurable || !run.isCorrupt(leader) || run.damaged?.lostNonDurableLists.has(leader) !== true)
+      return false;
+    const compared = [...before.isr, ...before.elr, ...formerlyEligible(before)];
+    if (!compared.every((id) => this.probes.injected.mayLackCommitted(id, topic, before))) return false;
+    const from = Math.max(...[leader, ...compared].map((id) => this.#firstLacking(facts, [id])));
+    if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return false;
+    facts.unclean = true;
+    run.uncleanlyLed.add(facts.name);
+    this.#rollBack(facts, from, change.leaderEpoch);
+    return true;
+  }
+
+  /** A damaged tail is lost if no other replica is eligible, or if none has reported its log end in time. */
+  #onElection(facts: PartitionBatches, leader: number, row: RowChanged): void {
+    const { run } = this;
+    const { before, change } = row;
+    if (this.#onUnreportedPowerLoss(facts, leader, row)) return;
     const damage = run.damaged?.of(leader, facts.topicId, facts.partition) ?? null;
     if (damage === null || damage.tailFrom === Infinity) return;
     const isAlone = [...before.isr, ...before.elr].every(

@@ -41,6 +41,10 @@ export class DamagedReplicas {
   readonly onJournalDamaged = new Listeners<number>();
   /** The partitions, as `topic-index`, of which some replica has lost a producer snapshot. */
   readonly lostSnapshots = new Set<string>();
+  /** The nodes whose list of non-durable replicas was damaged, so that they may not report a power loss. */
+  readonly lostNonDurableLists = new Set<number>();
+  /** The log start offsets that a replica had in its checkpoint file before a fault damaged that file. */
+  readonly #lostStarts = new Map<string, number>();
   readonly #current = new Map<string, ReplicaDamage>();
   /** All entries, including the repaired ones. */
   readonly #ever = new Map<string, ReplicaDamage[]>();
@@ -72,6 +76,15 @@ export class DamagedReplicas {
   wasDestroyed(node: number, of: Pick<ReplicaDamage, "topicId" | "partition">, from: number, end: number): boolean {
     const all = this.#ever.get(keyOf(node, of.topicId, of.partition)) ?? [];
     return all.some(({ batches }) => batches.some(({ base, last }) => base < end && last >= from));
+  }
+
+  noteLostStart(node: number, topicId: string, partition: number, start: number): void {
+    const key = keyOf(node, topicId, partition);
+    this.#lostStarts.set(key, Math.max(start, this.#lostStarts.get(key) ?? 0));
+  }
+
+  lostStart(node: number, topicId: string, partition: number): number {
+    return this.#lostStarts.size === 0 ? 0 : (this.#lostStarts.get(keyOf(node, topicId, partition)) ?? 0);
   }
 
   /** @returns the replica's entry, which is created if necessary */

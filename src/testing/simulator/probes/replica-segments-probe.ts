@@ -201,10 +201,12 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   /**
    * The offset below which the replica has durably deleted its records, possibly before any leader did. A power loss
-   * may restore any subset of those segments, which recovery removes again. `retention` checks the offset itself.
+   * may restore any subset of those segments, which recovery removes again. If a fault has damaged the checkpoint, they
+   * remain, and the gaps between them are repaired. `retention` checks the offset itself.
    */
   get deletedEnd(): number {
-    return Math.max(this.checkpointedStart, markedStart(this.disk, this.directory));
+    const lostStart = this.events.damaged.lostStart(this.node, this.facts.topicId, this.facts.partition);
+    return Math.max(this.checkpointedStart, markedStart(this.disk, this.directory), lostStart);
   }
 
   /** Whether the replica has this batch, or had it before compaction. */
@@ -421,7 +423,8 @@ function endOf(files: readonly RecordFile<BatchFact>[], view: View, replica: Log
     if (before === undefined || end(before) >= file.base || replica.damage !== null) return true;
     return file.base <= Math.max(start, tierEnd, replica.deletedEnd);
   });
-  return newest === undefined ? 0 : end(newest);
+  if (newest !== undefined) return end(newest);
+  return replica.damage === null ? 0 : replica.deletedEnd; // a fault has removed every segment
 }
 
 /** Index of the first batch at or after an offset. */

@@ -1218,6 +1218,20 @@ describe("allowed losses", () => {
     expect(losable(stage)).toEqual(lost);
   });
 
+  test.each([
+    [1, 1],
+    [2, 0],
+  ])("a gap at offset 1, after a checkpointed start of %i was lost, causes %i violations", (start, violations) => {
+    const stage = new Stage(committedKept);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, node === 3 ? batches(0) : batches(0, 1, 2));
+    stage.file(3, `${stage.folder(3)}/00000000000000000002.log`, batchBytes({ offset: 2 }));
+    stage.mark(1, { epoch: 0, highWatermark: 3, isr: all });
+    stage.probes.logs.damaged.noteLostStart(3, topicId, 0, start);
+    stage.end();
+    expect(stage.violations).toHaveLength(violations);
+  });
+
   test("a fault from which the replica has recovered permits no loss", () => {
     const stage = lagging();
     const { controllers, metadata, injected } = stage.probes;
