@@ -87,10 +87,20 @@ export class FileContent {
       this.#cache.set(part, at);
       at += part.length;
     }
+    if (this.#unreadable.length > 0) this.#rewriteSectors(position, end);
     this.size = Math.max(this.size, end);
     this.#markDirty(position, end);
-    if (this.#unreadable.length > 0)
-      this.#unreadable = this.#unreadable.filter((bad) => bad.from < position || bad.end > end);
+  }
+
+  /**
+   * A disk reads and writes whole sectors, so an append also rewrites the earlier bytes of its first sector. Otherwise
+   * it would be acknowledged into a sector that cannot be read, and this copy would be lost without a fault.
+   */
+  #rewriteSectors(position: number, end: number): void {
+    const limit = end > this.size ? position - (position % SECTOR_BYTES) : Infinity;
+    this.#unreadable = this.#unreadable
+      .filter((bad) => bad.from < position || bad.end > end)
+      .flatMap((bad) => (bad.end > position ? bad : bad.from < limit ? { ...bad, end: Math.min(bad.end, limit) } : []));
   }
 
   /** Records bytes that a process has buffered in memory and will write later. Only `peek` returns them. */

@@ -46,6 +46,15 @@ test("a bad sector goes away when it is overwritten completely or truncated", ()
     expect(read(file, 0, 100)).toBe(85);
   }));
 
+test("an append rewrites the bad sector in which it begins, but no earlier one", () =>
+  withFile(({ machine, file }) => {
+    file.writeAt(100, [new Uint8Array(500)]);
+    machine.disk.damage(PATH, { is: "unreadable", from: 0, end: 600 });
+    file.writeAt(600, [new Uint8Array(10)]);
+    expect(read(file, 512, 700)).toBe(98);
+    expect(() => read(file, 511, 512)).toThrow("input/output error");
+  }));
+
 test("a removed file stays usable through its open handles, and does not return after a power loss", () =>
   withFile(({ machine, disk, file }) => {
     machine.disk.damage(PATH, { is: "removed" });
