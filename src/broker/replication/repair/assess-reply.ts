@@ -36,7 +36,7 @@ export type Answer =
    * It has the offsets, but one of the logs was compacted there. It may have dropped a tombstone whose older value is
    * still in our log, so only a whole log can be copied.
    */
-  | { readonly is: "compacted"; readonly isIntact: boolean }
+  | { readonly is: "compacted"; readonly isIntact: boolean; readonly end: number }
   /** It has batches that may be ours, but they are not known to be committed. */
   | { readonly is: "uncommitted" }
   /** Its build cannot be asked. */
@@ -49,7 +49,7 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (wanted.offset >= reply.end) return { is: "absent" };
   if (reply.isCorrupt) return { is: "corrupt", next: reply.next };
   if (wanted.offset < Math.max(wanted.compactedTo, reply.compactedTo))
-    return { is: "compacted", isIntact: reply.corruptEnd === 0 };
+    return { is: "compacted", isIntact: reply.corruptEnd === 0, end: reply.end };
   const records = reply.records ?? new Uint8Array(0);
   let previous: BatchHeader | null = null;
   let bytes = 0;

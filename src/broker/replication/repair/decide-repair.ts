@@ -33,6 +33,8 @@ export interface RepairFacts {
   readonly tornFrom: number | null;
   /** The replicas that have all committed records, and whose recovery has discarded nothing. */
   readonly complete: readonly NodeId[];
+  /** The ELR members that have not crashed since their logs were last compared. */
+  readonly checkedElr: readonly NodeId[];
   /** Whether the topic enables unclean leader election. */
   readonly acceptsLoss: boolean;
   /** For how long `awaitsAnswer` has held. */
@@ -95,7 +97,22 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   return { do: "truncate", to: tornFrom, resigns: ![...gap.answers.values()].every(lacks) };
 }
 
-function asLeader({ isr, gaps, failure, tieredEnd, waitedMs }: RepairFacts): RepairStep {
+/**
+ * Whether a replica that has all committed records ends before the end of the gap. It can never fetch past the gap to
+ * rejoin the ISR, so it must be elected from the ELR. A crash may have shortened its log unnoticed, so in that case
+ * no other replica may have the records.
+ */
+function blocksEligible({ complete, checkedElr, highWatermark }: RepairFacts, { base, next, answers }: Gap): boolean {
+  const isBlocked = (answer: Answer | undefined) =>
+    answer?.is === "compacted"
+      ? answer.isIntact && answer.end >= highWatermark && answer.end < next
+      : answer?.is === "absent" && base >= highWatermark;
+  const isNowhere = [...answers.values()].every((answer) => isLost(answer) || isBlocked(answer));
+  return (isNowhere ? complete : checkedElr).some((id) => isBlocked(answers.get(id)));
+}
+
+function asLeader(facts: RepairFacts): RepairStep {
+  const { isr, gaps, failure, tieredEnd, waitedMs } = facts;
   if (failure !== null)
     return isr.length > 1 ? { do: "report-loss" } : { do: "wait", isExpected: failure !== "unlocated" };
   const [first] = gaps;
@@ -109,10 +126,13 @@ function asLeader({ isr, gaps, failure, tieredEnd, waitedMs }: RepairFacts): Rep
   if (first.base < tieredEnd) return { do: "use-bucket", from: first.base, to: Math.min(first.next, tieredEnd) };
   if (first.isMissingOldest && [...first.answers.values()].every(isLost))
     return { do: "raise-start", to: first.next, cause: "missing-files" };
+  const skip = skipDeleted(first);
+  if (skip !== null) return skip;
+  if (gaps.some((gap) => blocksEligible(facts, gap))) return { do: "report-loss" };
   const maySupply = (answer: Answer) =>
     answer.is === "compacted" ? answer.isIntact : !isLost(answer) && answer.is !== "outdated";
   const isExpected = gaps.some(({ answers }) => [...answers.values()].some(maySupply));
-  return skipDeleted(first) ?? { do: "wait", isExpected };
+  return { do: "wait", isExpected };
 }
 
 function asFollower({ gaps, failure, tieredEnd, highWatermark }: RepairFacts, leader: NodeId): RepairStep {

@@ -251,6 +251,7 @@ export class ReplicaRepair {
       highWatermark,
       tieredEnd: tier?.row.end ?? 0,
       complete: [...partition.isr, ...partition.elr].filter(isComplete),
+      checkedElr: partition.elr.filter((id) => !isUnchecked(partition, id)),
       acceptsLoss: topicSettingText(coordination.image, topic, "unclean.leader.election.enable", defaults) === "true",
       waitedMs: nowMs - (this.#awaitedSinceMs ?? nowMs),
     };

@@ -60,9 +60,11 @@ describe("a range that no replica has supplied", () => {
     { ...TORN, acceptsLoss: true },
   ];
   const ABSENT: Answer = { is: "absent" };
+  const CRASHED_ELR = { isr: [SELF], complete: [SELF, SECOND], highWatermark: 10 };
+  const ELR = { ...CRASHED_ELR, checkedElr: [SECOND] };
   const DUE = HANDOVER_AFTER_MS;
   const truncate = (resigns: boolean) => ({ do: "truncate", to: 10, resigns });
-  const compacted = (isIntact: boolean): Answer => ({ is: "compacted", isIntact });
+  const compacted = (isIntact: boolean, end = 30): Answer => ({ is: "compacted", isIntact, end });
   const deleted = (start: number): Answer => ({ is: "deleted", next: 20, start });
   const wait = (isExpected: boolean) => ({ do: "wait", isExpected });
   const raise = (to: number, cause: string) => ({ do: "raise-start", to, cause });
@@ -74,6 +76,19 @@ describe("a range that no replica has supplied", () => {
     ["waits briefly for an in-sync replica", SILENT, CORRUPT, { waitedMs: HANDOVER_AFTER_MS - 1 }, wait(true)],
     ["is then handed over", SILENT, CORRUPT, { waitedMs: HANDOVER_AFTER_MS }, REPORT],
     ["is handed over if it was never replicated", { is: "absent" }, CORRUPT, {}, REPORT],
+    ["is handed over to an ELR member that ends before it", ABSENT, SILENT, ELR, REPORT],
+    ["is handed over to a compacted ELR member that ends within it", compacted(true, 19), SILENT, ELR, REPORT],
+    ["waits for a compacted ELR member that can rejoin the ISR", compacted(true, 20), SILENT, ELR, wait(true)],
+    ["is handed over to a crashed ELR member if nobody has it", ABSENT, ABSENT, CRASHED_ELR, REPORT],
+    ["is not handed over to a crashed ELR member while a replica is down", ABSENT, SILENT, CRASHED_ELR, wait(true)],
+    [
+      "is not handed over to a replica that lacks committed records",
+      ABSENT,
+      ABSENT,
+      { ...ELR, highWatermark: 11 },
+      wait(false),
+    ],
+    ["is not handed over to an ineligible replica", ABSENT, ABSENT, { ...CRASHED_ELR, complete: [SELF] }, wait(false)],
     ["is handed over to an older build", { is: "outdated" }, CORRUPT, {}, REPORT],
     ["is handed over to an intact compacted log", compacted(true), CORRUPT, {}, REPORT],
     ["stays if every compacted log is corrupt", compacted(false), compacted(false), {}, wait(false)],
@@ -108,7 +123,7 @@ describe("a range that no replica has supplied", () => {
     ]);
     const gaps = [{ base: 10, next: 20, isMissingOldest, answers }];
     const usual = { self: SELF, leader: SELF, isr: [SELF, SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const election = { complete: [], acceptsLoss: false };
+    const election = { complete: [], checkedElr: [], acceptsLoss: false };
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 
@@ -120,7 +135,7 @@ describe("a range that no replica has supplied", () => {
       answers: new Map([[SECOND, answer]]),
     });
     const facts = { self: SELF, ...FOLLOWER, isr: [SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const rest = { complete: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
+    const rest = { complete: [], checkedElr: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
     expect(decideRepair({ ...facts, ...rest, gaps: [gap(15, CORRUPT), gap(30, ABSENT)] })).toEqual(wait(true));
   });
 });
