@@ -161,9 +161,13 @@ export class LogAppender {
     this.writer.wake();
   }
 
-  /** Closes the active segment. The files change when the write queue reaches this point. */
+  /**
+   * Closes the active segment. The files change when the write queue reaches this point. An empty segment stays open:
+   * its successor would have the same file name, so deleting one would delete the records of the other.
+   */
   roll(): void {
     const sealed = this.state.active;
+    if (sealed.base === this.state.end) return;
     const segment = new Segment(
       this.state.end,
       this.services.files.existing(this.files.path(segmentName(this.state.end, "log")), 0),

@@ -349,6 +349,7 @@ export class LogRepair {
     const { state, services, writer, lane, appender } = this.parts;
     for (;;) {
       check();
+      if (segment === state.active && segment.base === state.end) throw this.#obsolete(); // the log was emptied
       if (segment.sealed && segment.indexed && segment.next <= state.durableEnd && segment !== writer.writing) return;
       if (services.diskSpace.isFull) throw new DiskFault("full", segment.file.path, "no space to close the segment");
       await lane.unlessWaiting(() => Promise.resolve(segment === state.active ? appender.roll() : undefined));
