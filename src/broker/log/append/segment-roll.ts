@@ -15,10 +15,13 @@ interface Parts {
   readonly log: CheckpointedLog;
 }
 
-/** Whether this batch has to begin a new segment. */
+/**
+ * Whether this batch has to begin a new segment. A bad sector may hide batches beyond the log end that recovery found.
+ * If it became readable again, they would take the place of the batches appended after them.
+ */
 export function needsRoll({ active: segment, settings, services }: LogState, header: BatchHeader): boolean {
-  if (segment.bytes === 0) return header.lastOffset - segment.base > 0x7fffffff;
   return (
+    segment.file.hasBadSector ||
     segment.bytes + header.bytes > segmentLimitBytes(settings, services.diskSpace) ||
     header.lastOffset - segment.base > 0x7fffffff ||
     !segment.indexHasCapacity(settings.segmentIndexBytes) ||

@@ -7,6 +7,7 @@
  * quarantined before they are truncated, and a marker is removed only after the corresponding repair is durable. After
  * a crash between two steps, the next startup recovers the log to the same end offset.
  */
+import type { CorruptRange } from "./corrupt-range.js";
 import { LOST, SUSPECT, SYNC_FAILED, UNSYNCED } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 
@@ -80,7 +81,7 @@ export interface ScannedLog {
   /** Set if data after `end` must be truncated. `doubtful` means that it may have been acknowledged. */
   readonly cut: { readonly doubtful: boolean } | null;
   /** The corrupt ranges, which stay in the log but cannot be read. */
-  readonly corruptRanges: readonly unknown[];
+  readonly corruptRanges: readonly CorruptRange[];
   /** The first corrupt offset that may have been acknowledged. */
   readonly damagedAt: number | null;
 }
@@ -140,7 +141,9 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
   unmark(SYNC_FAILED);
   unmark(UNSYNCED);
   if (!isCorrupt) unmark(SUSPECT);
-  const discards = !lost && !found.clean && (scanned.cut !== null || found.lacksNewestSegment === true);
+  // Corrupt bytes at the end may hide later batches, even if the offsets that they are known to hold are deleted.
+  const mayHideEnd = scanned.corruptRanges.at(-1)?.next === scanned.end;
+  const discards = !lost && !found.clean && (scanned.cut !== null || found.lacksNewestSegment === true || mayHideEnd);
   return { lost, discards, steps };
 }
 
