@@ -124,6 +124,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     const before = this.written;
     const gone = before.filter((file) => !kept.has(file));
     this.written = files;
+    const hadHidden = forgetHidden(files);
     const first = files[0]?.base ?? Infinity;
     const fresh = files.find((file) => this.#swapped.has(file.content) && !before.includes(file));
     const replaced = gone.filter(
@@ -141,7 +142,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
       // Retention removes segments from the front; if none is left, the log was reset.
       if ((isReplaced || files.length === 0 || file.base > first) && lost.length > 0) this.cut(file, lost);
     }
-    if (gone.length > 0 || fresh !== undefined) this.#tail = this.lastWritten;
+    if (gone.length > 0 || fresh !== undefined || hadHidden) this.#tail = this.lastWritten;
   }
 
   /** Forgets the file's batches that were only buffered in a process that has exited. */
@@ -401,6 +402,22 @@ function endIn(batch: Buffer): BatchFact["end"] {
     return type === "commit" || type === "abort" ? type : null;
   }
   return null;
+}
+
+/**
+ * Forgets the unreadable batches at offsets that belong to the next file. A bad sector hid them from recovery, so the
+ * broker continued the log before them.
+ * @returns whether there were any
+ */
+function forgetHidden(files: readonly RecordFile<BatchFact>[]): boolean {
+  let found = false;
+  for (const [i, { content, written, durable }] of files.entries()) {
+    const isHidden = (one?: Placed<BatchFact>) =>
+      one !== undefined && one.record.base >= (files[i + 1]?.base ?? Infinity) && !content.isReadable(one.at, one.end);
+    found ||= isHidden(written.at(-1));
+    for (const list of [written, durable]) while (isHidden(list.at(-1))) list.pop();
+  }
+  return found;
 }
 
 function lastOf({ written, base }: RecordFile<BatchFact>): number {
