@@ -281,7 +281,11 @@ export class ReplicaDamageTracker {
     const isReplaced = ({ base, files }: Repair["stale"][number]) => {
       const now = segments.findLast((one) => one.base <= base);
       if (now === undefined) return own.start > base;
-      if (now.base < base) return now.batches.some(({ last }) => last >= base); // an earlier file has those offsets
+      if (now.base < base) {
+        if (now.batches.some(({ last }) => last >= base)) return true; // an earlier file has those offsets
+        const next = segments.find((one) => one.base > base)?.base ?? end;
+        return !files.includes(now.content) && this.#isCompactedAway(topic, state, base, next);
+      }
       // A broker creates an empty file in place of a missing one before it repairs it.
       return !files.includes(now.content) && (now.content.size > 0 || now.base >= end);
     };
@@ -292,6 +296,16 @@ export class ReplicaDamageTracker {
       return `${name} has no intact copy of offset ${gap ?? damage.unlinked?.base ?? end}`;
     const isInSync = state.isr.some((id) => id === node.id) && Math.min(led.highWatermark, own.end) >= end;
     return isInSync ? null : `${name} is not in sync`;
+  }
+
+  /** Whether an undamaged replica extends past these offsets and has none of them, so that a refetch supplies none. */
+  #isCompactedAway(topic: string, state: PartitionImage, base: number, next: number): boolean {
+    return state.replicas.some((id) => {
+      const isWhole = this.diskStateOf(id) === "intact" && this.#damageOf(id, state) === null;
+      const replica = isWhole ? stored(this.cluster.node(id), topic, state) : null;
+      const batches = replica === null ? [] : this.segmentsOf(replica).flatMap((segment) => segment.batches);
+      return (batches.find(({ last }) => last >= base)?.base ?? -1) >= next;
+    });
   }
 
   #add({ node, topic, state }: StoredReplica, loss: Loss): ReplicaDamage {
