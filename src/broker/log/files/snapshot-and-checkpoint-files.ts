@@ -2,7 +2,7 @@
  * Files that are derived from a log's segments: producer snapshots, leader epoch checkpoint, index of aborted
  * transactions. Tracks which snapshots exist, and removes old ones.
  */
-import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { CompactedMark } from "../compact/compacted-offset-checkpoint.js";
 import type { LogState } from "../log-state.js";
 import { EPOCH_CHECKPOINT, GAPLESS, SEGMENT_KINDS, segmentName } from "./file-names.js";
@@ -38,8 +38,8 @@ export class DerivedFiles {
   compacted: CompactedMark;
   #snapshots: number[];
   #isMarkedGapless = false;
-  /** The `epochsVersion` that is saved or being saved. Null after a failed write. */
-  #savedEpochsVersion: number | null = 0;
+  /** The `epochsVersion` that is saved or being saved, unless the checkpoint is removed. Null after a failed write. */
+  #savedEpochsVersion: number | "removed" | null = 0;
 
   constructor(services: DirectoryServices, directory: string, snapshots: readonly number[]) {
     this.#services = services;
@@ -92,16 +92,23 @@ export class DerivedFiles {
     await this.#remove(this.#snapshots.filter(which));
   }
 
-  /** Durably writes the leader epoch checkpoint if it has changed. */
+  /**
+   * Durably writes the leader epoch checkpoint if it has changed. Recovery may take its first entry for the log start
+   * offset, so a log has no checkpoint while the epoch of its oldest, corrupt batches is unknown.
+   */
   async saveEpochs(state: LogState): Promise<void> {
-    if (this.#savedEpochsVersion === state.epochsVersion) return;
+    const firstKnown = state.epochs.entries[0]?.start ?? state.start;
+    const isPartial = firstKnown > state.start && state.corruption.ranges.some(({ base }) => base < firstKnown);
+    const version = isPartial ? "removed" : state.epochsVersion;
+    if (this.#savedEpochsVersion === version) return;
     const { checkpoints, disk, inTurn } = this.#services;
     // Persist the log start offset first: earlier epochs are omitted, and would be missing if a crash reverted it.
     if (state.durableStart < state.start) await checkpoints.saveLogStart(state.key, state.start);
-    this.#savedEpochsVersion = state.epochsVersion;
+    this.#savedEpochsVersion = version;
     try {
       const path = this.path(EPOCH_CHECKPOINT);
-      await inTurn(() => writeFileAtomically(disk, path, state.epochs.encode({ isSealed: true })));
+      if (isPartial) await inTurn(() => unlinkDurably(disk, path));
+      else await inTurn(() => writeFileAtomically(disk, path, state.epochs.encode({ isSealed: true })));
     } catch (error) {
       this.#savedEpochsVersion = null;
       throw error;
