@@ -1,5 +1,6 @@
 /** Invariants of tiered storage: the bucket has every record that has left the disks, and eventually nothing else. */
-import { clusterKeyOf, EMPTY_ROW, pendingFrom, rowOf, type TierRow } from "../../../controller/metadata/tier-table.js";
+import { generationOf, type SegmentEntry } from "../../../broker/tier/object-formats.js";
+import { clusterKeyOf, EMPTY_ROW, pendingFrom, rowOf } from "../../../controller/metadata/tier-table.js";
 import { count } from "../map-helpers.js";
 import { hasFileDamage } from "../plan/random-file-damage.js";
 import { explainsLack } from "../probes/damaged-replicas.js";
@@ -67,13 +68,15 @@ function lostEpochIn({ facts, batches, epochs }: StoredPartition): string | null
 export const tierFenced: Invariant = {
   name: "tier-fenced",
   source: "KIP-405",
-  says: "A manifest is committed only in the leader epoch in which it was written, unless a leader adopts it because its log starts after the tier. It has a higher generation than the manifest that it replaces. The start and the end of a tier never decrease.",
+  says: "A manifest is committed only in the leader epoch in which it was written, unless a leader adopts it because its log starts after the tier, or because it replaces lost objects with records below the leader's local log. It has a higher generation than the manifest that it replaces. The start and the end of a tier never decrease.",
   only: "raft",
-  watch({ cluster }, { tiers, metadata }, violate) {
-    const rows = new Map<string, TierRow>();
-    tiers.onCommitted.on(({ facts, path, row }) => {
-      const old = rows.get(path) ?? EMPTY_ROW;
-      rows.set(path, row);
+  watch({ cluster }, { tiers, metadata, damagedObjects }, violate) {
+    const committed = new Map<string, StoredPartition>();
+    tiers.onCommitted.on((stored) => {
+      const { facts, path, row, segments } = stored;
+      const before = committed.get(path);
+      const old = before?.row ?? EMPTY_ROW;
+      committed.set(path, stored);
       const what = `generation ${row.generation} of ${facts.name}`;
       if (row.start < old.start || row.end < old.end)
         violate(`${what} has the offsets [${row.start}, ${row.end}) after [${old.start}, ${old.end})`);
@@ -81,8 +84,11 @@ export const tierFenced: Invariant = {
       if (row.generation <= old.generation) violate(`${what} replaces generation ${old.generation}`);
       const { leader, leaderEpoch: epoch } = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? {};
       const replicas = leader == null ? undefined : cluster.node(leader).current?.broker?.services.replicas;
-      const fillsGap = (replicas?.replica(facts.topicId, facts.partition)?.log.start ?? 0) > pendingFrom(old);
-      if (row.leaderEpoch !== epoch && !fillsGap)
+      const localStart = replicas?.replica(facts.topicId, facts.partition)?.log.start ?? 0;
+      if (row.leaderEpoch === epoch || localStart > pendingFrom(old)) return;
+      const replacesDeleted = ({ id, base }: SegmentEntry) =>
+        generationOf(id) > old.generation && Math.max(base, old.start) < localStart;
+      if (before === undefined || !damagedObjects.hasDamagedAny(before) || !segments.some(replacesDeleted))
         violate(`${what}, of leader epoch ${row.leaderEpoch}, is committed in ${epoch}`);
     });
   },

@@ -29,6 +29,7 @@ interface Sources {
 
 export class DamagedObjects {
   #damaged: readonly DamagedObject[] = [];
+  readonly #everDamaged = new Set<string>();
   readonly #lostManifests = new Set<string>();
 
   constructor(
@@ -51,6 +52,11 @@ export class DamagedObjects {
   /** The damaged objects that a committed row references. */
   get all(): readonly DamagedObject[] {
     return this.#damaged.filter(({ key }) => this.run.sim.bucket.isDamaged(key) && this.probes.tiers.isReferenced(key));
+  }
+
+  /** Whether a fault has damaged one of these objects, even if it was put back since. */
+  hasDamagedAny({ keys }: StoredPartition): boolean {
+    return [...this.#everDamaged].some((key) => keys.has(key));
   }
 
   /** Whether a fault has ever removed a manifest under this path. The bucket has no trace of it. */
@@ -91,6 +97,7 @@ export class DamagedObjects {
       effect === "object-lost" ? null : seeded.pick([0, seeded.below(length), length - 1]),
     );
     this.#damaged = [...this.#damaged, damaged];
+    this.#everDamaged.add(damaged.key);
     if (damaged.key.endsWith(".manifest") && effect === "object-lost") this.#lostManifests.add(path);
     sim.tookEffect(effect, ...machines);
     sim.say("bucket", () => `${effect}: ${damaged.key}, offsets ${damaged.base} to ${damaged.next - 1}`);
