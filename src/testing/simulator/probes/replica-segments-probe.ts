@@ -7,7 +7,7 @@ import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { checkpointedStart, markedStart } from "./saved-log-start.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
-import { DamagedReplicas, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
+import { DamagedReplicas, explainsLack, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
 import { isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./event-emitter.js";
@@ -109,9 +109,11 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     return this.events.damaged.of(this.node, this.facts.topicId, this.facts.partition);
   }
 
-  /** Like `damage`, but includes earlier damage to the batch at this offset. */
+  /** Like `damage`, but prefers the damage that destroyed the batch at this offset, which may be an earlier one. */
   damageAt(base: number): ReplicaDamage | null {
-    return this.damage ?? this.events.damaged.lastAt(this.node, this.facts.topicId, this.facts.partition, base);
+    const { damage } = this;
+    if (explainsLack(damage, { base, last: base })) return damage;
+    return this.events.damaged.lastAt(this.node, this.facts.topicId, this.facts.partition, base) ?? damage;
   }
 
   // ---- disk events
