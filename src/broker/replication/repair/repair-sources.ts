@@ -37,6 +37,8 @@ export class RepairSources {
   #peers: readonly NodeId[];
   /** A replica that has timed out is not asked for every further range. */
   readonly #silent = new Set<NodeId>();
+  /** The lowest offset at which a query found no written batch to compare the logs by. */
+  #missingAnchor = Infinity;
 
   constructor(
     readonly replica: Replica,
@@ -45,6 +47,11 @@ export class RepairSources {
     const { leader, isr, replicas } = parts.partition;
     const all = new Set([...(leader === null ? [] : [leader]), ...isr, ...replicas]);
     this.#peers = [...all].filter((id) => id !== parts.self);
+  }
+
+  /** Whether a batch now follows a range that ended the log. Its epoch may prove rejected batches to be ours. */
+  get isStale(): boolean {
+    return this.replica.log.end > this.#missingAnchor;
   }
 
   /** Whether a rewrite of the segment would repair anything. If not, all its ranges are added to `gaps`. */
@@ -69,6 +76,7 @@ export class RepairSources {
     const { log } = this.replica;
     const anchor = log.repair.intactFrom(range.next);
     const anchorOffset = anchor < log.writtenEnd ? anchor : -1;
+    if (anchorOffset < 0) this.#missingAnchor = Math.min(this.#missingAnchor, anchor);
     const ours = {
       next: range.next,
       anchorEpoch: anchorOffset < 0 || log.epochAt(toOffset(anchor)) < 0 ? null : log.epochAt(toOffset(anchor)),

@@ -207,7 +207,7 @@ export class ReplicaRepair {
     const { end } = log.intact;
     const isWholeLog = (replica.rules.compacted && end !== log.repair.tornFrom) || end < log.compactedTo;
     const isVerified = await sources.verify(role.leader, isWholeLog ? log.start : end);
-    if (!isVerified || replica.role !== role || log.intact.end !== end) return "wait";
+    if (!isVerified || replica.role !== role || log.intact.end !== end || sources.isStale) return "wait";
     // A bad sector has held back the repair of the offsets before the first gap. A refetch would discard the intact
     // batches among them, and the leader has just verified whatever the sector may hold.
     const isSupplied = end < (sources.gaps.find(({ next }) => next > end)?.base ?? end);
