@@ -46,6 +46,8 @@ export interface Scanned {
   /** What to truncate after the end: the rest of the last segment that stays, and all later segments. */
   readonly cut: Cut | null;
   readonly cutBytes: number;
+  /** Sealed files that continue past the next segment's base offset, with batches that a bad sector had hidden. */
+  readonly overlapping: readonly Pick<Cut, "segment" | "size">[];
   readonly corruptRanges: readonly CorruptRange[];
   /** The first bad batch, at or above the log start, that may have been acknowledged. */
   readonly damagedAt: number | null;
@@ -87,6 +89,7 @@ export class LogScan {
     );
     for (let k = 0; k < first; k++) sealAsFound(segments[k] as Segment, (segments[k + 1] as Segment).base);
     let cut: Cut | null = null;
+    const overlapping: Pick<Cut, "segment" | "size">[] = [];
     for (let i = first; i < segments.length; i++) {
       const segment = segments[i] as Segment;
       const following = await followingOf(segments[i + 1], this.services.buffers);
@@ -99,6 +102,7 @@ export class LogScan {
         segment.replaceAborted(await this.services.searches.later(abortedBelow(segment, segment.next)));
       if (end !== "whole") cut = { segment, size, gone: segments.splice(i + 1), doubtful: end === "doubtful" };
       else if (following !== null) {
+        if (segment.bytes < size) overlapping.push({ segment, size });
         segment.seal();
         segment.mayEndEarly &&= segment.next < following.base;
         segment.next = following.base;
@@ -109,6 +113,7 @@ export class LogScan {
       end: segments.at(-1)?.next ?? 0,
       cut,
       cutBytes: cut === null ? 0 : cut.size - cut.segment.bytes + cut.gone.reduce((sum, one) => sum + one.bytes, 0),
+      overlapping,
       corruptRanges: this.#corruptRanges,
       damagedAt: this.#corruptAt,
       tornFrom: this.#tornFrom,
@@ -172,6 +177,7 @@ export class LogScan {
       const { reason, position } = await scanBatches(segment.file, buffers, options, visit);
       if (reason === "end" && !lacksItsEnd()) break;
       if (reason === "stopped" || segment.next >= limit) return "tail";
+      if (segment.next === following?.base) break;
       const base = segment.next;
       const verdict = await classifyBadBatch(
         buffers,

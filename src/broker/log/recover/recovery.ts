@@ -15,7 +15,7 @@ import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
-import { LogScan, type Scanned } from "./log-scan.js";
+import { LogScan, type Cut, type Scanned } from "./log-scan.js";
 import { COMPACTED, GAPLESS, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
 import { Producers } from "../producers/producer-state.js";
 import { completeProducers, loadAborted, loadSnapshot, trustedIndex } from "./rebuild-producers-and-transactions.js";
@@ -98,6 +98,7 @@ class Recovery {
     // Once the log is synced, the next startup could no longer tell.
     if (tornFrom !== directory.tornFrom)
       await writeMarkerFile(this.services.disk, directory.path, SUSPECT, `${tornFrom}`);
+    for (const tail of scanned.overlapping) await this.#quarantine(tail).then(() => this.#trim(tail));
     for (const step of steps) await this.#perform(step, scanned, gap);
     this.#epochs.truncateFromEnd(this.#end);
     await this.#completeProducers(from);
@@ -246,7 +247,7 @@ class Recovery {
       case "unmark":
         return unlinkDurably(this.services.disk, this.#directory.file(step.marker));
       case "quarantine":
-        return this.#quarantine(scanned);
+        return this.#quarantine(scanned.cut);
       case "cut":
         return this.#cut(scanned);
       case "restart":
@@ -258,10 +259,10 @@ class Recovery {
     }
   }
 
-  async #quarantine({ cut }: Scanned): Promise<void> {
+  async #quarantine(cut: Pick<Cut, "segment" | "size"> | null): Promise<void> {
     if (cut === null) return;
     const { segment, size } = cut;
-    await quarantine(this.services, this.#directory.file(segmentName(this.#end, "damaged")), {
+    await quarantine(this.services, this.#directory.file(segmentName(segment.next, "damaged")), {
       file: segment.file,
       from: segment.bytes,
       to: size,
@@ -271,8 +272,11 @@ class Recovery {
   /** Truncates the log, newest segment first, so that a crash leaves a shorter log without gaps. */
   async #cut({ cut }: Scanned): Promise<void> {
     if (cut === null) return;
-    const { segment, size, gone } = cut;
-    await this.#remove(gone);
+    await this.#remove(cut.gone);
+    await this.#trim(cut);
+  }
+
+  async #trim({ segment, size }: Pick<Cut, "segment" | "size">): Promise<void> {
     if (size > segment.bytes) {
       await replaceByCopy(this.services, segment.file);
       segment.file.truncate(segment.bytes);

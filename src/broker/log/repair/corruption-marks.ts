@@ -22,6 +22,8 @@ interface Located {
 
 export class CorruptionMarks {
   readonly #located = new WeakMap<Segment, Located>();
+  /** Segments whose file continues past their end offset, with batches that a bad sector had hidden from recovery. */
+  readonly #overlapping = new Set<Segment>();
   /** The last marked offset that turned out to be intact. */
   #falseAlarm: { readonly at: number; readonly untilMs: number } | null = null;
   /** A marked offset whose corruption a scan cannot determine. */
@@ -41,13 +43,15 @@ export class CorruptionMarks {
   }
 
   /**
-   * The segments with corrupt ranges that are not deleted, oldest first. The active segment counts even if its records
-   * are deleted: the next batch would be appended behind the corruption, and an append starts no repair.
+   * The segments to rewrite that are not deleted, oldest first. The active segment counts even if its records are
+   * deleted: the next batch would be appended behind the corruption, and an append starts no repair.
    */
   get segments(): readonly Segment[] {
     const { corruption, start } = this.parts.state;
     const isKept = ({ next, sealed, file }: Segment) => next > start || !(sealed || file.isMissing);
-    return [...new Set(corruption.ranges.map(({ base }) => this.segmentAt(base)))].filter(isKept);
+    for (const one of this.#overlapping) if (this.segmentAt(one.base) !== one) this.#overlapping.delete(one);
+    const marked = corruption.ranges.map(({ base }) => this.segmentAt(base));
+    return [...new Set([...marked, ...this.#overlapping])].filter(isKept).sort((a, b) => a.base - b.base);
   }
 
   /** @returns false if the offset was already marked */
@@ -130,6 +134,8 @@ export class CorruptionMarks {
     const ranges = found.filter(({ base, next }) => base < next).map(({ base, next }) => ({ base, next }));
     // The transaction index of a missing file was removed at startup.
     if (!segment.isEndChecked && segment.sealed && found.at(-1)?.next === segment.next) segment.lacksAborted = true;
+    if (found.some(({ base }) => base >= segment.next)) this.#overlapping.add(segment);
+    else this.#overlapping.delete(segment);
     for (const range of found) this.#cover(segment, range);
     state.corruption.replace(segment, ranges);
     this.#located.set(segment, { found, cuts: state.cuts, atMs: services.world.clock.nowMs() });

@@ -55,6 +55,11 @@ export class Splice {
     let next = old.next;
     for (const range of found) {
       await rewrite.copyUpTo(range);
+      if (range.base >= old.next) {
+        this.#hasChanged = true; // the log has continued without these batches
+        this.#lacking.add(range);
+        continue;
+      }
       const isFull = await this.#fetch(range);
       if (rewrite.next >= range.next || range.base >= range.next) continue;
       if (!isFull) await this.#fillDeleted(range, range.next);
