@@ -21,6 +21,7 @@ export const compaction: Invariant = {
 
     function check(replica: LogReplica, old: readonly SegmentBytes[], fresh: SegmentBytes): string | null {
       const { facts } = replica;
+      if (isTorn(fresh) && !old.some(isTorn)) return "writes corrupt bytes";
       const left = new Map(recordsIn(fresh).map((record) => [record.offset, record]));
       const gone: LoggedRecord[] = [];
       for (const record of old.flatMap(recordsIn)) {
@@ -117,6 +118,10 @@ function batchesIn({ bytes }: SegmentBytes): readonly StoredBatch[] {
 
 function recordsIn(segment: SegmentBytes): readonly LoggedRecord[] {
   return batchesIn(segment).flatMap(({ at, end }) => [...loggedRecords(segment.bytes.subarray(at, end))]);
+}
+
+function isTorn(segment: SegmentBytes): boolean {
+  return batchesIn(segment).reduce((sum, { at, end }) => sum + end - at, 0) < segment.bytes.length;
 }
 
 /** Whether the file has bytes of no intact batch where this offset belongs. A gap that compaction left has none. */

@@ -232,7 +232,7 @@ export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",
   says: "Records are deleted before their retention expires only if they are committed and free disk space is near the reserve. Early deletion never applies to internal topics, compacted topics, or topics configured with `keep`.",
-  watch(run, { diskSpace, brokers, clients }, violate) {
+  watch(run, { diskSpace, brokers, clients, metadata, logs }, violate) {
     const { topics, settings } = run.plan;
     if (BROKER_RETENTION.some((name) => name in settings)) return;
     const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
@@ -253,14 +253,15 @@ export const pressureSpares: Invariant = {
      * Partition → the highest log start offset of any replica. Other replicas adopt it regardless of their free space.
      */
     const highest = new Map<object, number>();
-    /** Partition → the highest offset of a DeleteRecords request. */
-    const asked = new Map<string, number>();
+    /** Partition → the highest offset of a DeleteRecords request, which covers no records that are written later. */
+    const asked = new Map<PartitionBatches, number>();
     clients.onDeleteAsked.on(({ topic, partition, start }) => {
-      const name = `${topic}-${partition}`;
-      asked.set(name, Math.max(start, asked.get(name) ?? 0));
+      const id = metadata.image.topic(topic)?.id;
+      const facts = id === undefined ? null : logs.partition(id, topic, partition);
+      if (facts !== null) asked.set(facts, Math.max(Math.min(start, facts.writtenEnd), asked.get(facts) ?? 0));
     });
     brokers.onMark.on(({ replica, row, before }) => {
-      if (row.start <= Math.max(before?.start ?? 0, asked.get(`${row.topic}-${row.partition}`) ?? 0)) return;
+      if (row.start <= Math.max(before?.start ?? 0, asked.get(replica.facts) ?? 0)) return;
       const known = highest.get(replica.facts) ?? 0;
       highest.set(replica.facts, Math.max(known, row.start));
       const why = wrong(replica, row.start, before !== null && row.start > known);

@@ -110,6 +110,7 @@ export const producerState: Invariant = {
       // decided on that epoch, so it fences nothing wrongly.
       const hasLaterEpoch = (id: number, epoch: number) =>
         logs.damaged.lostSnapshots.has(facts.name) &&
+        epoch > (made.get(id)?.epoch ?? -1) &&
         [...replica.from(offset, Infinity)].some(
           (one) => one.control && one.producerId === id && one.producerEpoch === epoch,
         );

@@ -42,7 +42,7 @@ export const retention: Invariant = {
     clients.onDeleteAsked.on(({ topic, partition, start }) => {
       const id = metadata.image.topic(topic)?.id;
       const facts = id === undefined ? null : logs.partition(id, topic, partition);
-      if (facts !== null) allow(facts, Math.min(start, writtenEnd(facts)));
+      if (facts !== null) allow(facts, Math.min(start, facts.writtenEnd));
     });
     metadata.onRecord.on(({ record }) => {
       if (record.kind !== "tier-changed" || record.change.op !== "disable") return;
@@ -67,7 +67,20 @@ export const retention: Invariant = {
       const kept = reasons.lastToKeep(facts, from, to, "local");
       if (kept !== null) violate(`node ${node} deletes its local log of ${facts.name} up to ${to}, but ${kept}`);
     });
-    return { scan: () => limits.scan() };
+    // Other invariants ignore the batches below a saved start, which a broker would show only after a restart.
+    const checkSavedStarts = () => {
+      for (const { id } of run.cluster.nodes)
+        for (const { facts, deletedEnd } of run.isCorrupt(id) ? [] : logs.replicasOf(id)) {
+          const isCurrent = metadata.image.topicById(facts.topicId) !== null && !facts.diverged.has(id);
+          if (isCurrent && deletedEnd > facts.tierEnd) check(`the saved start of node ${id}`, facts, deletedEnd);
+        }
+    };
+    return {
+      scan() {
+        limits.scan();
+        checkSavedStarts();
+      },
+    };
   },
 };
 
@@ -142,8 +155,4 @@ class Reasons {
     if (tier === "total") this.run.excuse?.("disk-pressure", facts.key);
     return true;
   }
-}
-
-function writtenEnd({ byEpoch }: PartitionBatches): number {
-  return Math.max(0, ...Array.from(byEpoch.values(), (batches) => (batches.at(-1)?.last ?? -1) + 1));
 }

@@ -66,6 +66,11 @@ export class PartitionBatches {
     return `${this.topicId}/${this.partition}`;
   }
 
+  /** The highest log end offset that any replica has had. */
+  get writtenEnd(): number {
+    return Math.max(0, ...Array.from(this.byEpoch.values(), (batches) => (batches.at(-1)?.last ?? -1) + 1));
+  }
+
   /** Forgets that the batches from an offset on were committed, because the leader of `epoch` may lack them. */
   rollBack({ from, epoch }: { readonly from: number; readonly epoch: number }): void {
     this.committed.length = this.committedFrom(from);
