@@ -1,6 +1,7 @@
 /** Selects a file and a position at random, and damages the file if the cluster can tolerate that. */
 import { EPOCH_CHECKPOINT, JOURNAL_HALVES, segmentName } from "../../../broker/log/files/file-names.js";
 import { decodeJournal } from "../../../broker/log/journal/journal-format.js";
+import { NON_DURABLE_LIST } from "../../../broker/replication/non-durable-replicas.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { FileDamage } from "../../sim-host/disk-faults.js";
 import { type FileContent, PAGE_BYTES } from "../../sim-host/file-page-cache.js";
@@ -14,7 +15,7 @@ import type { FaultContext } from "./injector-interface.js";
 import { FAILING_SEGMENTS, unreadableFiles } from "./read-error-limit.js";
 import { recoveryPointOf, type StoredReplica } from "./survivable-replica-damage.js";
 
-export const FILES = ["any", "segment", "oldest", "closed", "newest", "journal", "hole"] as const;
+export const FILES = ["any", "segment", "oldest", "closed", "newest", "journal", "hole", "non-durable-list"] as const;
 type Files = (typeof FILES)[number];
 type Kind = FileDamage["is"];
 
@@ -34,6 +35,7 @@ export function damageRandomFile(stage: FaultContext, node: SimNode, kind: Kind,
   const hasJournal = () => node.machine.disk.tree.files().some(({ path }) => isJournal(path));
   if (files === "journal")
     return hasJournal() ? damageOther(stage, node, kind, isJournal) : damageRandomFile(stage, node, kind, "newest");
+  if (files === "non-durable-list") return damageOther(stage, node, kind, (path) => path.endsWith(NON_DURABLE_LIST));
   if (files === "any" && seeded.chance(0.6))
     return damageOther(stage, node, kind, (path) => !path.endsWith(".log") || path.includes("/quorum/"));
   const targets = corruption.replicas.replicasOn(node);
@@ -64,6 +66,7 @@ function damageSegment(stage: FaultContext, replica: StoredReplica, kind: Kind, 
     any: used,
     segment: used,
     journal: [],
+    "non-durable-list": [],
   }[files];
   if (candidates.length === 0) return false;
   const segment = seeded.pick(candidates);

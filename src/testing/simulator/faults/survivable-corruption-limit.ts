@@ -207,7 +207,9 @@ export class CorruptionTracker {
     this.replicas.checkRepairs();
     for (const id of this.corruptNodes) {
       this.#replaceIfStartFails(id);
-      if (this.lacks(id) === null) this.#corruptions.delete(id);
+      if (this.lacks(id) !== null) continue;
+      this.#corruptions.delete(id);
+      this.replicas.damaged.lostNonDurableLists.delete(id);
     }
   }
 

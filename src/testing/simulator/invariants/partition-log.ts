@@ -221,8 +221,8 @@ export const committedKept: Invariant = {
         if (fact.last < replica.deletedEnd || explainsLack(replica.damage, fact)) continue;
         // A damaged batch needs no repair once it is deleted, but its file remains until that start is checkpointed.
         const wasDestroyed = logs.damaged.wasDestroyed(replica.node, facts, fact.base, fact.last + 1);
-        if (wasDestroyed && fact.last < Math.max(facts.tierEnd, startInMemory(run.cluster.node(replica.node), facts)))
-          continue;
+        const row = wasDestroyed ? rowOf(run.cluster.node(replica.node), facts) : undefined;
+        if (wasDestroyed && fact.last < Math.max(facts.tierEnd, row?.start ?? 0)) continue;
         // The fault does not know the batches that compaction had removed from the damaged files.
         if (facts.compacted && fact.base >= replica.end && precedesLoss(replica.damage, fact)) continue;
         // The probe does not count journaled batches beyond the end of a shortened file as durable.
@@ -241,12 +241,15 @@ export const committedKept: Invariant = {
     });
     const checkIsr = (newest: number) => {
       if (uncommitted.mayBeBehind) return; // the ISR may have changed
-      for (const [{ topicId, index, isr }] of partitionsOf(metadata.image)) {
+      for (const [{ topicId, index, isr, leader }] of partitionsOf(metadata.image)) {
         const facts = logs.partitions.get(`${topicId}/${index}`);
         if (facts === undefined) continue;
         const mayLack = facts.committedEnd <= facts.start;
         for (const id of isr) {
           const replica = logs.replicaOf(id, facts);
+          // An elected replica fills the holes of a power loss from the others, and is checked when it begins to lead.
+          const elected = facts.nonDurable && id === leader ? rowOf(run.cluster.node(id), facts) : undefined;
+          if (elected?.role === "offline" && elected.end >= facts.committedEnd) continue;
           if (replica !== null)
             check(replica, `node ${id}, in the ISR,`, newest, facts.nonDurable ? "written" : "durable");
           else if (newest === Infinity && !mayLack && !isExcused(id, facts))
@@ -307,9 +310,9 @@ function precedesLoss(damage: ReplicaDamage | null, { last }: BatchFact): boolea
   return damage !== null && (damage.tailFrom < Infinity || damage.batches.some(({ base }) => base > last));
 }
 
-function startInMemory({ current }: SimNode, { topic, partition }: PartitionBatches): number {
+function rowOf({ current }: SimNode, { topic, partition }: PartitionBatches) {
   const rows = current?.broker?.inspectReplicas().partitions;
-  return rows?.find((row) => row.topic === topic && row.partition === partition)?.start ?? 0;
+  return rows?.find((row) => row.topic === topic && row.partition === partition);
 }
 
 /** A leader's own high watermark is read before this check, so only followers can fail it. */

@@ -206,7 +206,7 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   damage: oneOf("flipped", "removed", "shortened", "unreadable"),
   downMs: ms(1),
   everyMs: ms(1),
-  file: oneOf("any", "segment", "oldest", "closed", "newest", "journal", "hole"),
+  file: oneOf("any", "segment", "oldest", "closed", "newest", "journal", "hole", "non-durable-list"),
   flips: within(1, MANY),
   folder: whole(0),
   from: oneOf("all", "one"),

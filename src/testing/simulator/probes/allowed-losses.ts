@@ -81,10 +81,14 @@ export class AllowedLosses {
    */
   #onUnreportedPowerLoss(facts: PartitionBatches, leader: number, { topic, before, change }: RowChanged): boolean {
     const { run } = this;
-    if (!facts.nonDurable || !run.isCorrupt(leader) || run.damaged?.lostNonDurableLists.has(leader) !== true)
-      return false;
-    const compared = [...before.isr, ...before.elr, ...formerlyEligible(before)];
-    if (!compared.every((id) => this.probes.injected.mayLackCommitted(id, topic, before))) return false;
+    const { injected } = this.probes;
+    const eligible = [...before.isr, ...before.elr];
+    const hasNotReported = (id: number) =>
+      run.damaged?.lostNonDurableLists.has(id) === true && injected.hasLostPower(id, facts);
+    // The leader may be a former eligible replica that has won the comparison.
+    if (!facts.nonDurable || !eligible.some(hasNotReported)) return false;
+    const compared = [...eligible, ...formerlyEligible(before)];
+    if (!compared.every((id) => injected.mayLackCommitted(id, topic, before))) return false;
     const from = Math.max(...[leader, ...compared].map((id) => this.#firstLacking(facts, [id])));
     if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return false;
     facts.unclean = true;

@@ -41,7 +41,7 @@ export class DamagedReplicas {
   readonly onJournalDamaged = new Listeners<number>();
   /** The partitions, as `topic-index`, of which some replica has lost a producer snapshot. */
   readonly lostSnapshots = new Set<string>();
-  /** The nodes whose list of non-durable replicas was damaged, so that they may not report a power loss. */
+  /** The corrupt nodes whose list of non-durable replicas was damaged, so that they may not report a power loss. */
   readonly lostNonDurableLists = new Set<number>();
   /** The log start offsets that a replica had in its checkpoint file before a fault damaged that file. */
   readonly #lostStarts = new Map<string, number>();

@@ -136,6 +136,11 @@ export class InjectedFaults {
     return this.#hadLoss(node, topic, this.probes.logs.partitions.get(key), this.#settled.get(`${node}/${key}`));
   }
 
+  /** Whether the node has lost power since the replica was last intact and in sync. */
+  hasLostPower(node: number, { key }: PartitionBatches): boolean {
+    return this.#had(node, ["power-lost"], this.#settled.get(`${node}/${key}`));
+  }
+
   #hadLoss(node: number, topic: string, facts: PartitionBatches | undefined, since?: Registration): boolean {
     if (this.run.isCorrupt(node) || this.#had(node, DESTRUCTIVE, since)) return true;
     return (facts?.nonDurable === true || this.probes.isNonDurable(topic)) && this.#had(node, ["power-lost"], since);
