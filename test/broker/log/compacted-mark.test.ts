@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
-import { emptyBatch, NOW, openLog } from "./world.js";
+import { emptyBatch, NOW, openLog, SETTINGS, TOPIC_ID } from "./world.js";
 
 const WITH_GAP = Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base: 5 })]);
 
@@ -41,8 +41,8 @@ test.each(["a kill", "a failed sync"])(
   },
 );
 
-/** A follower copies these batches from a leader whose high watermark is 1, and syncs them. */
-async function copied(batches: Uint8Array) {
+/** A follower copies these batches from a leader with this high watermark, and syncs them. */
+async function copied(batches: Uint8Array, highWatermark = 1) {
   const sim = new Simulation({ seed: 1 });
   const machine = sim.machine("n1");
   const start = async () => {
@@ -51,7 +51,7 @@ async function copied(batches: Uint8Array) {
   };
   const log = await sim.drive(start);
   sim.at(sim.nowMs, () => {
-    log.appendAsFollower(batches, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(1) });
+    log.appendAsFollower(batches, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(highWatermark) });
     log.requestSync();
   });
   await sim.run(sim.nowMs + 2_000); // less than the time between checkpoints
@@ -73,4 +73,28 @@ test.each([
   const { sim, log } = await copied(Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base })]));
   await sim.drive(() => log.truncateTo(offset(base)));
   expect(log.end).toBeGreaterThan(0);
+});
+
+test("the batches before a torn write are kept, even if the mark is beyond it", async () => {
+  const { sim, machine } = await copied(Buffer.concat([0, 5, 6, 7, 8].map((base) => emptyBatch({ base }))), 9);
+  machine.powerLoss("none");
+  const positions = [2 * emptyBatch().length + 30];
+  machine.disk.damage("/data/t-0/00000000000000000000.log", { is: "flipped", positions, bit: 0 });
+  machine.powerOn();
+  const log = await sim.drive(async () => {
+    const world = machine.start().world({ role: "broker" });
+    const directory = await openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" });
+    const settings = { ...SETTINGS, cleanupCompact: true };
+    return directory.openLog({
+      topic: "t",
+      partition: 0,
+      topicId: TOPIC_ID,
+      settings,
+      durable: true,
+      defersTorn: true,
+    });
+  });
+  expect([log.repair.tornFrom, log.compactedTo, log.end]).toEqual([6, 9, 9]);
+  await sim.drive(() => log.truncateTo(offset(6)));
+  expect(log.end).toBe(6);
 });

@@ -127,13 +127,17 @@ export class Truncation {
    * unclean election, compaction may have removed values below `to` whose replacements are now being truncated. And if
    * a compacted log is corrupt, other replicas may have removed tombstones that this replica never applied, so deleted
    * keys would reappear.
+   *
+   * Truncating a torn write only completes what the power loss began. A mark beyond it is a leader's high watermark,
+   * and the batches before it may be the last copies.
    */
   #mustCopyAgain(to: number): boolean {
     const { compactedTo, corruption, end, key, settings } = this.state;
     if (to >= end) return false;
     const isTorn = ({ base }: CorruptRange) => base >= (corruption.tornFrom ?? Infinity);
     const isCorrupt = settings.cleanupCompact && corruption.ranges.some((one) => one.next > to && !isTorn(one));
-    if (to >= compactedTo && !isCorrupt) return false;
+    const isTornWrite = corruption.ranges.some((one) => isTorn(one) && one.base <= to && to < one.next);
+    if ((to >= compactedTo || isTornWrite) && !isCorrupt) return false;
     this.services.world.logger.warn(
       { log: key, to, compactedTo },
       isCorrupt

@@ -205,7 +205,7 @@ export class ReplicaRepair {
     const { log, role } = replica;
     if (role.name !== "follower" || replica.isRefetching) return "wait";
     const { end } = log.intact;
-    const isWholeLog = (replica.rules.compacted && end !== log.repair.tornFrom) || end < log.compactedTo;
+    const isWholeLog = end !== log.repair.tornFrom && (replica.rules.compacted || end < log.compactedTo);
     const isVerified = await sources.verify(role.leader, isWholeLog ? log.start : end);
     if (!isVerified || replica.role !== role || log.intact.end !== end || sources.isStale) return "wait";
     // A bad sector has held back the repair of the offsets before the first gap. A refetch would discard the intact
