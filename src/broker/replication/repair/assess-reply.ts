@@ -14,6 +14,8 @@ export interface Wanted {
   /** The leader epoch of our first intact batch after the range, or null if there is none. */
   readonly anchorEpoch: number | null;
   readonly compactedTo: number;
+  /** The topic is compacted. A source may have lost its compaction mark, so its batches are checked too. */
+  readonly isCompacted?: boolean;
   /**
    * Takes batches of an epoch that we do not know. If they are committed, they are ours. If not, and no other replica
    * has ours, the alternative is a permanent hole.
@@ -48,8 +50,8 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (wanted.offset < reply.localStart) return { is: "deleted", next: reply.localStart, start: reply.start };
   if (wanted.offset >= reply.end) return { is: "absent" };
   if (reply.isCorrupt) return { is: "corrupt", next: reply.next };
-  if (wanted.offset < Math.max(wanted.compactedTo, reply.compactedTo))
-    return { is: "compacted", isIntact: reply.corruptEnd === 0, end: reply.end };
+  const compacted: Answer = { is: "compacted", isIntact: reply.corruptEnd === 0, end: reply.end };
+  if (wanted.offset < Math.max(wanted.compactedTo, reply.compactedTo)) return compacted;
   const records = reply.records ?? new Uint8Array(0);
   let previous: BatchHeader | null = null;
   let bytes = 0;
@@ -57,7 +59,10 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   for (const span of splitBatches(records).spans) {
     const header = readBatchHeader(records, span.position);
     if (!isIntact(records, span.position, span.bytes)) rejection = { is: "silent" }; // altered in transit
-    if (rejection.is === "silent" || !fits(wanted, previous, header)) break;
+    if (rejection.is === "silent") break;
+    const followsGap = header.baseOffset > (previous === null ? wanted.offset : previous.lastOffset + 1);
+    if (wanted.isCompacted === true && (followsGap || header.recordCount <= header.lastOffsetDelta)) return compacted;
+    if (!fits(wanted, previous, header)) break;
     if (!isSameBatch(wanted, reply, header)) {
       if (header.leaderEpoch === wanted.epochAt(header.baseOffset)) rejection = { is: "uncommitted" };
       break;

@@ -81,6 +81,7 @@ export class RepairSources {
       next: range.next,
       anchorEpoch: anchorOffset < 0 || log.epochAt(toOffset(anchor)) < 0 ? null : log.epochAt(toOffset(anchor)),
       compactedTo: log.compactedTo,
+      isCompacted: this.replica.rules.compacted,
       epochAt: (at: number) => log.epochAt(toOffset(Math.max(at, log.start))),
     };
     let floor = isMissingOldest && log.segments[0]?.base === range.base ? 0 : range.base;

@@ -5,9 +5,16 @@ import type { RepairFacts } from "../../../../src/broker/replication/repair/deci
 import type { RepairReply } from "../../../../src/broker/replication/repair/repair-messages.js";
 import { emptyBatches } from "../../../../src/broker/log/repair/empty-batches.js";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
+import { stampBase } from "../../../../src/protocol/records/batch.js";
+import { batch as batchWithRecords } from "../../log/world.js";
 
 describe("another replica's batches", () => {
   const batch = (base: number, next: number, epoch = 3) => Buffer.concat(emptyBatches({ base, next }, epoch));
+  const full = (base: number) => {
+    const bytes = batchWithRecords({ count: 20 - base });
+    stampBase(bytes, 0, { offset: base, epoch: 3 });
+    return bytes;
+  };
   const WANTED: Wanted = { offset: 10, floor: 10, next: 20, anchorEpoch: 5, compactedTo: 0, epochAt: () => 3 };
   const REPLY: RepairReply = {
     ...{ start: 0, localStart: 0, end: 30, highWatermark: 30, compactedTo: 0, corruptEnd: 0, anchorEpoch: 5 },
@@ -23,6 +30,7 @@ describe("another replica's batches", () => {
     ["no other replica has any", { anchorEpoch: -1, records: batch(10, 20, 4) }, { takesUnknownEpoch: true }],
     ["the log start offset is within the first", { records: batch(8, 20) }, { floor: 0 }],
     ["they may be uncommitted, but nothing else is left", DIVERGED, { takesUncommitted: true }],
+    ["they are complete in a compacted topic", { records: full(10) }, { isCompacted: true }],
     ["the logs were compacted only below the range", { compactedTo: 10 }, { compactedTo: 10 }],
   ])("are taken if %s", (_, reply, wanted = {}) => {
     expect(assessReply({ ...WANTED, ...wanted }, { ...REPLY, ...reply })).toMatchObject({ is: "batches", next: 20 });
@@ -38,6 +46,8 @@ describe("another replica's batches", () => {
     ["their checksum is wrong", "silent", { records: batch(10, 20).fill(1, 30, 31) }],
     ["that log was compacted", "compacted", { compactedTo: 11 }],
     ["our log was compacted", "compacted", {}, { compactedTo: 11 }],
+    ["they lack records in a compacted topic", "compacted", {}, { isCompacted: true }],
+    ["they follow a gap in a compacted topic", "compacted", { records: full(11) }, { isCompacted: true }],
   ])("are rejected if %s", (_, is, reply, wanted = {}) => {
     expect(assessReply({ ...WANTED, ...wanted }, { ...REPLY, ...reply })).toMatchObject({ is });
   });
