@@ -13,7 +13,12 @@
  * The conditions are read from the disks, so they can also be checked while the nodes are down.
  */
 import { decodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "../../../broker/log/directory/checkpoint-file.js";
-import { decodePartitionMetadata, JOURNAL_HALVES, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
+import {
+  COMPACTED,
+  decodePartitionMetadata,
+  JOURNAL_HALVES,
+  PARTITION_METADATA,
+} from "../../../broker/log/files/file-names.js";
 import { decodeJournal } from "../../../broker/log/journal/journal-format.js";
 import { NON_DURABLE_LIST } from "../../../broker/replication/non-durable-replicas.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
@@ -35,6 +40,7 @@ import {
   storedSegments,
 } from "../probes/intact-batches.js";
 import { checkpointedStart } from "../probes/saved-log-start.js";
+import { LostCompactionMarks } from "./lost-compaction-marks.js";
 
 /** The state of a node's disk as a whole (survivable-corruption-limit.ts). */
 export type DiskState = "intact" | "emptied" | "corrupt";
@@ -79,6 +85,7 @@ export class ReplicaDamageTracker {
   readonly derivedFiles = new WeakSet<FileContent>();
   readonly #repairs = new Map<ReplicaDamage, Repair>();
   readonly #openJournals = new Set<OpenJournal>();
+  readonly #lostMarks = new LostCompactionMarks<StoredReplica>();
   #image: MetadataImage | null = null;
 
   /** @param reassigned the topics that clients reassign */
@@ -120,7 +127,9 @@ export class ReplicaDamageTracker {
     const mayLackTail = (id: number) =>
       this.diskStateOf(id) === "corrupt" || (this.#damageOf(id, state)?.tailFrom ?? Infinity) < Infinity;
     if (others.some(mayLackTail)) return false;
-    const unharmed = others.filter((id) => isIntact(id) && this.#damageOf(id, state) === null);
+    const unharmed = others.filter(
+      (id) => isIntact(id) && this.#damageOf(id, state) === null && !this.#lostMarks.has(id, state),
+    );
     const hasWholeCopy = unharmed.some((id) => state.isr.includes(id) || state.elr.includes(id));
     const isDurable = image.config("topic", topic).get("kontiki.acks.durable") !== "false";
     const areAllWhole = hasWholeCopy && unharmed.length === others.length;
@@ -208,6 +217,7 @@ export class ReplicaDamageTracker {
   /** Called before a fault damages a file of the node as a whole. Records what its replicas forget as a result. */
   beforeNodeFileDamage(node: SimNode, path: string): void {
     if (path.endsWith(`/${NON_DURABLE_LIST}`)) this.damaged.lostNonDurableLists.add(node.id);
+    for (const one of this.replicasOn(node)) if (path === `${one.directory}/${COMPACTED}`) this.#lostMarks.add(one);
     if (!path.endsWith(`/${LOG_STARTS}`)) return;
     for (const { state, directory } of this.#replicasIn(node, parentDirectory(path)))
       this.damaged.noteLostStart(node.id, state.topicId, state.index, checkpointedStart(node.machine.disk, directory));
@@ -237,8 +247,12 @@ export class ReplicaDamageTracker {
 
   // ---- repairs
 
-  /** Called after each event. The records in a removed file are gone once the broker closes it. */
+  /**
+   * Called after each event. The records in a removed file are gone once the broker closes it, and a lost compaction
+   * mark becomes damage once recovery finds a gap.
+   */
   checkUnlinked(): void {
+    for (const one of this.#lostMarks.suspects) this.#add(one, { batches: [], tailFrom: Infinity, isSilent: false });
     if (this.damaged.isEmpty) return;
     for (const damage of this.damaged.all) {
       if (damage.unlinked?.content.open !== 0) continue;
