@@ -16,6 +16,8 @@ import { PLACEHOLDER_BYTES } from "./corrupt-range.js";
 import { findIntactBatch, wholeBatchAt, type NextSegment, type FoundBatch } from "./batch-scan.js";
 import { skipCorruptBatches, type BadBatch } from "./skip-corrupt-batches.js";
 
+export type { BadBatch };
+
 export interface Known {
   /** The next segment, if any. Its file was created after this one was synced. */
   readonly following: NextSegment | null;
