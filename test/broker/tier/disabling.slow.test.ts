@@ -52,7 +52,8 @@ test("disabling is rejected while a replica is out of sync", async () => {
   expect(await stage.read()).toEqual(range(0, 13));
 });
 
-test("a later leader aligns the replicas, however long the shortest was down", async () => {
+// The replica returns at different times between two sweeps, because a sweep may remove the marker.
+test.each([0, 200, 400, 600, 800])("a later leader aligns a replica that was down for long: %i ms", async (extraMs) => {
   const stage = await unequalReplicas();
   const { coordination } = stage.services(2);
   stage.replica(1).log.raiseStart = () => new Promise(() => undefined); // it crashes before the start is saved
@@ -61,7 +62,7 @@ test("a later leader aligns the replicas, however long the shortest was down", a
   await stage.inSync(2);
   stage.kill(1);
   await stage.leads(2);
-  await stage.sim.sleep(20 * DELAY_MS);
+  await stage.sim.sleep(20 * DELAY_MS + extraMs);
   expect(startsOf(stage, [1, 2])).toEqual([0, 0]);
   stage.cluster.node(3).start();
   await stage.inSync(3);
