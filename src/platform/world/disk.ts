@@ -190,6 +190,16 @@ export function withDescriptor<T>(disk: Disk, step: () => Promise<T>): Promise<T
   }
 }
 
+/** Returns null if the file does not exist. Unlike `exists` followed by `open`, this cannot race with a removal. */
+export function openUnlessMissing(disk: Disk, path: string, options?: { readOnly: boolean }): DiskFile | null {
+  try {
+    return disk.open(path, options);
+  } catch (error) {
+    if (error instanceof DiskFault && error.code === "missing") return null;
+    throw error;
+  }
+}
+
 /** Implements `Disk.silentMs` for both the real and the simulated Disk. */
 export class PendingCalls {
   #owed = 0;

@@ -841,3 +841,37 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
     expect(frames).toBeGreaterThan(0);
   },
 );
+
+describe("a file that is removed during replay", () => {
+  test.each([
+    ["a segment after its check", [segmentOf(0)], false],
+    ["a segment and the journal", [segmentOf(0), JOURNAL, SECOND], false],
+    ["the journal just before it is read", [JOURNAL], true],
+  ])("does not stop the node: %s", async (_, removed, isBeforeRead) => {
+    const { machine, boot, open } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    const before = logs.map((log) => readAll(log));
+    machine.powerLoss("none");
+
+    const world = boot();
+    let isRemoved = false;
+    const isGone = (path: string) => isRemoved && removed.includes(path);
+    const missing = (path: string) => new DiskFault("missing", path, "no such file");
+    const disk = override(world.disk, {
+      open(path, options) {
+        const isDue = !isRemoved && path === removed[0] && (options?.readOnly ?? false) === isBeforeRead;
+        if (!isDue) return world.disk.open(path, options);
+        isRemoved = true;
+        for (const gone of removed) void world.disk.unlink(gone);
+        throw missing(path);
+      },
+      rename: (from, to) => (isGone(from) ? Promise.reject(missing(from)) : world.disk.rename(from, to)),
+    });
+    const after = await open(2, {}, override(world, { disk }));
+    expect(isRemoved).toBe(true);
+    if (isBeforeRead) return;
+    expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, false]);
+    expect(readAll(after.logs[1] as PartitionLog)).toEqual(before[1]);
+  });
+});

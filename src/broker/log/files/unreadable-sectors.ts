@@ -2,7 +2,13 @@
  * Reads around the bad sectors of a file. A failed read may take seconds on a real disk, so both searches bisect
  * instead of trying every sector.
  */
-import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import {
+  DiskFault,
+  openUnlessMissing,
+  withDescriptor,
+  type Disk,
+  type DiskFile,
+} from "../../../platform/world/disk.js";
 
 const SECTOR_BYTES = 512;
 /** Sectors are tried one by one for this distance, so that readable data between nearby bad sectors is not skipped. */
@@ -64,7 +70,8 @@ export async function nextReadable(file: Readable, position: number, to: number)
  */
 export async function readAroundErrors(disk: Disk, path: string, { needsData = false } = {}): Promise<Buffer | null> {
   if (!(await disk.exists(path))) return null;
-  const file = await withDescriptor(disk, () => Promise.resolve(disk.open(path, { readOnly: true })));
+  const file = await withDescriptor(disk, () => Promise.resolve(openUnlessMissing(disk, path, { readOnly: true })));
+  if (file === null) return null;
   try {
     const bytes = Buffer.alloc(file.size());
     const read = (at: number, into: Uint8Array) =>

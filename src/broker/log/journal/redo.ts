@@ -6,7 +6,7 @@
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-file.js";
-import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import { DiskFault, openUnlessMissing, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { listPartitionDirectories } from "../directory/unrecovered-logs.js";
 import { markDiscarded } from "../directory/unreported-crash.js";
@@ -36,9 +36,14 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   const redos = halves.flatMap((half) => half.redos);
   const isCorrupt = isAnyCorrupt(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
-  const { replaced, missing } = await findReplaced(disk, directory, all, { isCorrupt });
-  const segments = all.filter(([segment]) => !replaced.has(parentDirectory(segment)) && !missing.has(segment));
-  for (const group of inGroups(segments)) await redoSegments(disk, directory, group);
+  const newest = newestSegments(all);
+  const replaced = await findReplaced(disk, directory, all, { isCorrupt, newest });
+  const segments = all.filter(([segment]) => !replaced.has(parentDirectory(segment)));
+  // A crash cannot make a journaled segment disappear: its directory entry is synced before it is journaled, and its
+  // log leaves the journal before deleting it. Log recovery detects a missing older segment, but not the newest.
+  for (const group of inGroups(segments))
+    for (const missing of await redoSegments(disk, directory, group))
+      if (newest.has(missing)) replaced.set(parentDirectory(missing), `${missing}: the segment is missing`);
   if (!isCorrupt && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
     for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
@@ -60,7 +65,9 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
       "partition directory was replaced or removed since the journal was written: skipping replay; the replica may be missing its newest records and will fetch them from other replicas",
     );
   for (const half of halves.toReversed()) {
-    await disk.rename(half.path, await keptName(half.path));
+    await disk.rename(half.path, await keptName(half.path)).catch((error: unknown) => {
+      if (!(error instanceof DiskFault && error.code === "missing")) throw error;
+    });
     await disk.syncDirectory(directory);
   }
 }
@@ -106,26 +113,27 @@ function* inGroups(segments: readonly Segment[]): Iterable<readonly Segment[]> {
   for (let i = 0; i < segments.length; i += CONCURRENT_FILES) yield segments.slice(i, i + CONCURRENT_FILES);
 }
 
+/** The path of each log's newest journaled segment. */
+function newestSegments(segments: readonly Segment[]): ReadonlySet<string> {
+  const paths = segments.map(([segment]) => segment).sort();
+  return new Set(new Map(paths.map((segment) => [parentDirectory(segment), segment])).values());
+}
+
 /**
- * Finds partition directories that were replaced or removed externally. A crash cannot make a journaled segment
- * disappear: its directory entry is synced before it is journaled, and its log leaves the journal before deleting it.
- *
- * If only an older segment is missing or too short, that file is damaged, and the log's newest records are replayed.
- * @returns a description of the mismatch for each replaced directory, and the missing older segments
+ * Finds partition directories that were replaced or removed externally. If only an older segment is missing or too
+ * short, that file is damaged, and the log's newest records are replayed.
+ * @returns a description of the mismatch for each replaced directory
  */
 async function findReplaced(
   disk: Disk,
   directory: string,
   segments: readonly Segment[],
-  journal: Pick<FoundJournal, "isCorrupt">,
-): Promise<{ readonly replaced: ReadonlyMap<string, string>; readonly missing: ReadonlySet<string> }> {
-  const paths = segments.map(([segment]) => segment).sort();
-  const newest = new Map(paths.map((segment) => [parentDirectory(segment), segment]));
-  const missing = new Set<string>();
+  journal: Pick<FoundJournal, "isCorrupt"> & { readonly newest: ReadonlySet<string> },
+): Promise<Map<string, string>> {
   const check = async ([segment, writes]: Segment) => {
-    const isOlder = newest.get(parentDirectory(segment)) !== segment;
-    const file = openUnlessMissing(disk, `${directory}/${segment}`);
-    if (file === null && isOlder) return (missing.add(segment), []);
+    const isOlder = !journal.newest.has(segment);
+    const file = openUnlessMissing(disk, `${directory}/${segment}`, { readOnly: true });
+    if (file === null && isOlder) return [];
     const known = { isCorrupt: journal.isCorrupt || isOlder };
     const why =
       file === null ? "the segment is missing" : await whyForeign(file, writes, known).finally(() => file.close());
@@ -133,28 +141,26 @@ async function findReplaced(
   };
   const found: (readonly [string, string])[] = [];
   for (const group of inGroups(segments)) found.push(...(await Promise.all(group.map(check))).flat());
-  return { replaced: new Map(found), missing };
+  return new Map(found);
 }
 
-async function redoSegments(disk: Disk, directory: string, segments: readonly Segment[]): Promise<void> {
+/** @returns the segments that are missing, even if they were removed only after `findReplaced` */
+async function redoSegments(disk: Disk, directory: string, segments: readonly Segment[]): Promise<readonly string[]> {
+  const missing: string[] = [];
   const files: DiskFile[] = [];
   try {
     for (const [segment, writes] of segments) {
-      const file = disk.open(`${directory}/${segment}`);
+      const file = openUnlessMissing(disk, `${directory}/${segment}`);
+      if (file === null) {
+        missing.push(segment);
+        continue;
+      }
       files.push(file);
       for (const { position, bytes } of writes) file.writeAt(position, [bytes]);
     }
     await Promise.all(files.map((file) => file.sync()));
+    return missing;
   } finally {
     for (const file of files) file.close();
-  }
-}
-
-function openUnlessMissing(disk: Disk, path: string): DiskFile | null {
-  try {
-    return disk.open(path, { readOnly: true });
-  } catch (error) {
-    if (error instanceof DiskFault && error.code === "missing") return null;
-    throw error;
   }
 }
