@@ -35,6 +35,8 @@ export interface RepairFacts {
   readonly complete: readonly NodeId[];
   /** The ELR members that have not crashed since their logs were last compared. */
   readonly checkedElr: readonly NodeId[];
+  /** The ELR members that have fetched up to the high watermark, and every record that this leader can still read. */
+  readonly caughtUpElr: readonly NodeId[];
   /** Whether the topic enables unclean leader election. */
   readonly acceptsLoss: boolean;
   /** For how long `awaitsAnswer` has held. */
@@ -100,15 +102,16 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
 /**
  * Whether a replica that has all committed records ends before the end of the gap. It can never fetch past the gap to
  * rejoin the ISR, so it must be elected from the ELR. A crash may have shortened its log unnoticed, so in that case
- * no other replica may have the records.
+ * no other replica may have the records. If its recovery has discarded data, it must also have all our intact records.
  */
-function blocksEligible({ complete, checkedElr, highWatermark }: RepairFacts, { base, next, answers }: Gap): boolean {
+function blocksEligible(facts: RepairFacts, { base, next, answers }: Gap): boolean {
+  const { complete, checkedElr, caughtUpElr, highWatermark } = facts;
   const isBlocked = (answer: Answer | undefined) =>
     answer?.is === "compacted"
       ? answer.isIntact && answer.end >= highWatermark && answer.end < next
       : answer?.is === "absent" && base >= highWatermark;
   const isNowhere = [...answers.values()].every((answer) => isLost(answer) || isBlocked(answer));
-  return (isNowhere ? complete : checkedElr).some((id) => isBlocked(answers.get(id)));
+  return (isNowhere ? [...complete, ...caughtUpElr] : checkedElr).some((id) => isBlocked(answers.get(id)));
 }
 
 function asLeader(facts: RepairFacts): RepairStep {

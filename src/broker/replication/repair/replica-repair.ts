@@ -234,6 +234,11 @@ export class ReplicaRepair {
     const { topic, role, log, tier, highWatermark } = this.replica;
     const { nodeId: self, coordination, defaults } = this.parts;
     const isComplete = (id: NodeId) => !isUnchecked(partition, id) || partition.unchecked?.hasDiscarded !== true;
+    const isCaughtUp = (id: NodeId) => {
+      const follower = role.name === "leader" ? role.view.followers.get(id) : undefined;
+      if (follower === undefined || follower.brokerEpoch !== coordination.image.broker(id)?.epoch) return false;
+      return follower.end >= highWatermark && log.repair.intactFrom(follower.end) >= log.end;
+    };
     // The answers are stale if the partition has changed during the round.
     const isCurrent =
       this.#partition()?.partitionEpoch === partition.partitionEpoch && partition.leaderEpoch === this.replica.epoch;
@@ -252,6 +257,7 @@ export class ReplicaRepair {
       tieredEnd: tier?.row.end ?? 0,
       complete: [...partition.isr, ...partition.elr].filter(isComplete),
       checkedElr: partition.elr.filter((id) => !isUnchecked(partition, id)),
+      caughtUpElr: partition.elr.filter(isCaughtUp),
       acceptsLoss: topicSettingText(coordination.image, topic, "unclean.leader.election.enable", defaults) === "true",
       waitedMs: nowMs - (this.#awaitedSinceMs ?? nowMs),
     };

@@ -72,6 +72,7 @@ describe("a range that no replica has supplied", () => {
   const ABSENT: Answer = { is: "absent" };
   const CRASHED_ELR = { isr: [SELF], complete: [SELF, SECOND], highWatermark: 10 };
   const ELR = { ...CRASHED_ELR, checkedElr: [SECOND] };
+  const CAUGHT_UP = { ...CRASHED_ELR, complete: [SELF], caughtUpElr: [SECOND] };
   const DUE = HANDOVER_AFTER_MS;
   const truncate = (resigns: boolean) => ({ do: "truncate", to: 10, resigns });
   const compacted = (isIntact: boolean, end = 30): Answer => ({ is: "compacted", isIntact, end });
@@ -98,6 +99,14 @@ describe("a range that no replica has supplied", () => {
       { ...ELR, highWatermark: 11 },
       wait(false),
     ],
+    [
+      "is handed over to an ELR member that discarded data, but has all intact records",
+      ABSENT,
+      ABSENT,
+      CAUGHT_UP,
+      REPORT,
+    ],
+    ["is not handed over to such a member while a replica is down", ABSENT, SILENT, CAUGHT_UP, wait(true)],
     ["is not handed over to an ineligible replica", ABSENT, ABSENT, { ...CRASHED_ELR, complete: [SELF] }, wait(false)],
     ["is handed over to an older build", { is: "outdated" }, CORRUPT, {}, REPORT],
     ["is handed over to an intact compacted log", compacted(true), CORRUPT, {}, REPORT],
@@ -133,7 +142,7 @@ describe("a range that no replica has supplied", () => {
     ]);
     const gaps = [{ base: 10, next: 20, isMissingOldest, answers }];
     const usual = { self: SELF, leader: SELF, isr: [SELF, SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const election = { complete: [], checkedElr: [], acceptsLoss: false };
+    const election = { complete: [], checkedElr: [], caughtUpElr: [], acceptsLoss: false };
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 
@@ -145,7 +154,7 @@ describe("a range that no replica has supplied", () => {
       answers: new Map([[SECOND, answer]]),
     });
     const facts = { self: SELF, ...FOLLOWER, isr: [SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const rest = { complete: [], checkedElr: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
+    const rest = { complete: [], checkedElr: [], caughtUpElr: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
     expect(decideRepair({ ...facts, ...rest, gaps: [gap(15, CORRUPT), gap(30, ABSENT)] })).toEqual(wait(true));
   });
 });
