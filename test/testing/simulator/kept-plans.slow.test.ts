@@ -65,6 +65,7 @@ test.each([
   ["a simulated producer sends its last batch after answers that arrive together", "answers-arrive-together"],
   ["a share group owes no record that an earlier leader's retention has deleted", "deleted-by-an-earlier-leader"],
   ["a power loss may restore some segments that no leader has deleted yet", "some-deleted-segments-return"],
+  ["a log continues after a torn write among its deleted records", "hole-among-deleted-records"],
   ["a power loss of all replicas may go unreported if the non-durable list is damaged", "non-durable-list-damaged"],
   ["a log whose local segments were all removed still ends after its tiered records", "every-local-segment-removed"],
 ])("%s", async (_, name) => {

@@ -46,6 +46,23 @@ export function nextIntactBatch(bytes: Buffer, from: number, damage: ReplicaDama
   return null;
 }
 
+/**
+ * Returns the first intact batch after a hole, or null if there is none or the hole has offsets from `deletedEnd` on.
+ * @param expected the offset at the position `from`, where the hole begins
+ */
+export function batchAfterDeletedHole(
+  bytes: Buffer,
+  from: number,
+  expected: number,
+  deletedEnd: number,
+): StoredBatch | null {
+  if (expected >= deletedEnd) return null;
+  let next = nextIntactBatch(bytes, from, null);
+  // A batch whose offset is torn off belongs to the hole.
+  while (next !== null && next.base <= expected) next = nextIntactBatch(bytes, next.end, null);
+  return next !== null && next.base <= deletedEnd ? next : null;
+}
+
 export function* intactBatches(bytes: Buffer, damage: ReplicaDamage | null): Iterable<StoredBatch> {
   for (let one = nextIntactBatch(bytes, 0, damage); one !== null; one = nextIntactBatch(bytes, one.end, damage))
     yield one;

@@ -8,7 +8,7 @@ import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { checkpointedStart, markedStart } from "./saved-log-start.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import { DamagedReplicas, explainsLack, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
-import { isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
+import { batchAfterDeletedHole, isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./event-emitter.js";
 import type { BatchFact, PartitionBatches } from "./partition-batches.js";
@@ -286,8 +286,17 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     // Only the Raft log needs this event.
   }
 
-  /** Skips the damaged bytes of a damaged replica, because the broker keeps the batches after them. */
+  /** Skips a torn write that affects only deleted records, because recovery keeps the batches after it. */
   readonly #read: ReadRecord<BatchFact> = (bytes, from, before, file) => {
+    const placed = this.#readAt(bytes, from, before, file);
+    if (placed !== null || from >= bytes.length) return placed;
+    const expected = before === null ? file.base : before.last + 1;
+    const next = batchAfterDeletedHole(bytes, from, expected, this.deletedEnd);
+    return next === null ? null : this.#readAt(bytes, next.at, before, file);
+  };
+
+  /** Skips the damaged bytes of a damaged replica, because the broker keeps the batches after them. */
+  readonly #readAt: ReadRecord<BatchFact> = (bytes, from, before, file) => {
     const damage = this.damageAt(before === null ? file.base : before.last + 1);
     const at = damage === null ? from : (nextIntactBatch(bytes, from, damage)?.at ?? bytes.length);
     if (bytes.length - at < HEADER_BYTES) return null;
