@@ -19,7 +19,6 @@ const COMMIT_MS = 5_000;
 
 /** A replica that has been out of sync since tiering was disabled has not told its leader where it starts. */
 function awaitsAlignment(image: MetadataImage, prefix: string): boolean {
-  if (typeof image.tiers.tombstones.get(prefix) !== "number") return false;
   const index = Number(prefix.slice(prefix.lastIndexOf("-") + 1));
   const topic = [...image.topics()].find(({ id }) => alignmentMarker(image.clusterId, id, index) === prefix);
   const { replicas = [], isr = [] } = topic?.partition(index) ?? {};
@@ -89,11 +88,12 @@ export class BucketSweeper {
   }
 
   async #sweepTombstone(prefix: string): Promise<void> {
-    if (this.coordination.image.tiers.tombstones.get(prefix) === undefined) return;
+    const tombstone = this.coordination.image.tiers.tombstones.get(prefix);
+    if (tombstone === undefined) return;
     const count = await this.#remove(keysOf(this.bucket.list(`${prefix}/`)));
     // The count starts again until all replicas are in sync, which gives their leader time to align them.
-    const sweeps =
-      count === 0 && !awaitsAlignment(this.coordination.image, prefix) ? (this.#emptySweeps.get(prefix) ?? 0) + 1 : 0;
+    const isAwaited = typeof tombstone === "number" && awaitsAlignment(this.coordination.image, prefix);
+    const sweeps = count === 0 && !isAwaited ? (this.#emptySweeps.get(prefix) ?? 0) + 1 : 0;
     this.#emptySweeps.set(prefix, sweeps);
     if (sweeps < TOMBSTONE_SWEEPS) return;
     this.#emptySweeps.delete(prefix);
