@@ -23,6 +23,7 @@ test.each([
     "a replica that begins anew comes back into the ISR also where the log's start lies within a batch",
     "start-within-a-batch",
   ],
+  ["a marker that is appended during the final read is not lost", "marker-repeated-during-the-final-read"],
   ["a new leader may compact up to a high watermark that it has not sent yet", "compaction-before-any-response"],
   ["a replica of a non-durable topic is not elected after its failed disk was remounted", "remounted-non-durable"],
   ["a node whose disk fails a sync while its broker starts says nothing more", "sync-fails-while-starting"],

@@ -3,7 +3,7 @@
  * partition from start to end and requests metadata from each broker. It then waits for the run's consumers and groups
  * to reach the same end offsets.
  */
-import type { FinalPosition } from "../oracle/client-operation-history.js";
+import type { FinalLog, FinalPosition } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import { ClusterView } from "./client-metadata-cache.js";
 import type { Actor, ClientProcess } from "./shared-client-context.js";
@@ -126,8 +126,25 @@ export class FinalReader implements Actor {
     }
   }
 
-  async #log(partition: Partition): Promise<number> {
-    const { world, context } = this.body;
+  /**
+   * A log can grow without producers: a new transaction coordinator writes the markers of its predecessor again. If a
+   * consumer first sees an offset past the end while the log is being read, that end may be stale, so the read is
+   * repeated. An offset that was seen before the read began must be in the log.
+   */
+  #log(partition: Partition): Promise<number> {
+    const { context } = this.body;
+    const seenEnd = () => context.oracle.observed.values(partition).length;
+    return this.#insist(`a log of ${partition.text} that has stopped growing`, async () => {
+      const seenBefore = seenEnd();
+      const log = await this.#read(partition);
+      if (seenEnd() > Math.max(seenBefore, log.end)) return null;
+      context.add({ f: "final-log", log });
+      return log.end;
+    });
+  }
+
+  async #read(partition: Partition): Promise<FinalLog> {
+    const { world } = this.body;
     const first = await this.#offset(partition, "earliest");
     const { end, lastStable } =
       this.task.transactional?.has(partition.topic) === true
@@ -168,20 +185,16 @@ export class FinalReader implements Actor {
     const start = Math.max(first, await this.#offset(partition, "earliest"));
     const epoch = this.#view.leader(partition)?.epoch ?? -1;
     const committed = lastStable === null ? {} : { committed: { lastStable, hidden } };
-    context.add({
-      f: "final-log",
-      log: {
-        partition,
-        epoch,
-        start,
-        end,
-        values: values.slice(start, end),
-        times: times.slice(start, end),
-        epochs: epochs.slice(start, end),
-        ...committed,
-      },
-    });
-    return end;
+    return {
+      partition,
+      epoch,
+      start,
+      end,
+      values: values.slice(start, end),
+      times: times.slice(start, end),
+      epochs: epochs.slice(start, end),
+      ...committed,
+    };
   }
 
   /** Waits for a group to catch up. Its position is the committed offset, or the log start offset if that is higher. */
