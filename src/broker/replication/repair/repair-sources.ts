@@ -92,7 +92,7 @@ export class RepairSources {
       if (this.#isLastResort(answers) && log.repair.mayHideEpoch(range.next))
         answers = await this.#askAll({ ...wanted, takesUnknownEpoch: true }, anchorOffset);
       const isUncommitted = [...answers.values()].some(({ is }) => is === "uncommitted");
-      if (isUncommitted && log.repair.tornFrom === null && this.#isLastResort(answers))
+      if (isUncommitted && this.#isLastResort(answers))
         answers = await this.#askAll({ ...wanted, takesUncommitted: true }, anchorOffset);
       const all = [...answers.values()];
       const supplied = all.find((answer) => answer.is === "batches");
