@@ -15,6 +15,7 @@ import {
 import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import { effectiveMinIsr } from "../../controller/metadata/topic-settings.js";
 import type { World } from "../../platform/world/side-effects-interface.js";
+import { dropStaleRecoveryPoints } from "./disks/stale-recovery-points.js";
 import { ReplicaDisks } from "./disks/disk-state-change-handler.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
 import { abortLostTransactions, mustRestartAtTier } from "./leader/align-with-tier.js";
@@ -132,6 +133,7 @@ export class ReplicaAssignments {
     }
     this.#registered = true;
     this.disks.begin(image);
+    dropStaleRecoveryPoints(this.replicas.parts.directories.slots, image, nodeId);
     // This runs first, because a recreated topic needs the directory names of the stray logs.
     this.replicas.moveStrays(image, nodeId);
     for (const topic of image.topics())

@@ -201,6 +201,15 @@ export class Checkpoints {
     await Promise.all(saves.map((save) => unlessExhausted(() => save.run())));
   }
 
+  /** Removes the recovery points of logs that are gone. The next checkpoint or `saveOwed` makes this durable. */
+  dropRecoveryPoints(isGone: (key: string) => boolean): void {
+    const gone = [...this.#recoveryPoints.keys()].filter(isGone);
+    if (gone.length === 0) return;
+    for (const key of gone) this.#recoveryPoints.delete(key);
+    this.#owed.add(this.#saveRecoveryPoints);
+    this.#schedule();
+  }
+
   /**
    * Saves the changed logs and writes the recovery points. On a full disk this is postponed, because it only shortens
    * recovery.
