@@ -15,7 +15,7 @@ import type { TargetTopic } from "./partition-client.js";
 export interface TargetEnd {
   readonly offset: number;
   readonly producerId: bigint;
-  /** Of the first batch that was to be appended. Null if unknown, as in the progress of versions before 0.6.0. */
+  /** The base sequence of the first pending batch. Null if unknown: versions before 0.6.0 do not save it. */
   readonly sequence: number | null;
 }
 
@@ -98,7 +98,7 @@ export class Progress {
 
 /** The most characters that a target partition takes in the metadata, apart from its name. */
 export const END_MAX_CHARS = " @9007199254740991:9223372036854775807:2147483647".length;
-/** The same for a target topic. */
+/** The maximum length of a target topic's ID and partition count in the offset metadata. */
 export const TOPIC_MAX_CHARS = " /AAAAAAAAAAAAAAAAAAAAAA/2147483647".length;
 
 /** Versions before 0.6.0 read `key@offset`, and ignore the rest. */
