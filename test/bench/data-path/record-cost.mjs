@@ -1,8 +1,8 @@
 /**
  * What a record costs all nodes together, in counts that do not depend on the machine's speed or load.
  *
- * Records are sent in lock step, so that none shares a write or a replication round with another. The work of timers
- * is subtracted: see `netOfTimers`.
+ * Records are sent in lock step, so that none shares a write or a replication round with another. The calls of timers
+ * are subtracted: see `netOfTimers`.
  */
 import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -16,7 +16,7 @@ const PRELOAD = join(import.meta.dirname, "counted.cjs");
 const TOPIC = "counted";
 const PARTITIONS = 12;
 const RECORDS = { count: 4 * PARTITIONS, roundCount: 6 };
-const BATCHES = { count: 72, roundCount: 3 };
+const BATCHES = { warmUp: 72, counted: 288 };
 /** A journal allocates zeros while its file grows. At this size, the batches of the warm-up fill it. */
 const SMALL_JOURNAL = { "kontiki.log.journal.bytes": String(1024 * 1024) };
 /** Longer than a leader holds back a high watermark, which a fast machine would otherwise send with the next record. */
@@ -76,9 +76,14 @@ export async function offHeapPerByte(count, dist) {
       if (next === null) throw new Error(`an acknowledged batch of partition ${partition} was not fetched`);
       offsets.set(partition, next);
     };
-    const readBytes = async () => new Map([["bytes", sum(await read(nodes, "offHeapBytes"))]]);
-    const perBatch = await netOfTimers(send, BATCHES, readBytes);
-    return perBatch.get("bytes") / (batch.length * count);
+    const allocatedBy = async (batches) => {
+      for (let sent = 0; sent < batches; sent++) await send();
+      return sum(await read(nodes, "offHeapBytes"));
+    };
+    await allocatedBy(BATCHES.warmUp); // fills the pools, lets followers switch to tail replication, starts the counter
+    // Timers allocate next to nothing off the heap. Subtracting a quiet period would only add noise, because the count
+    // rises by whole 64 KiB buffers.
+    return (await allocatedBy(BATCHES.counted)) / (BATCHES.counted * batch.length * count);
   } finally {
     client?.close();
     await nodes.end();
