@@ -127,11 +127,13 @@ function asLeader(facts: RepairFacts): RepairStep {
     ((answer?.is === "silent" || answer?.is === "uncommitted") && waitedMs >= HANDOVER_AFTER_MS);
   if (gaps.some(({ answers }) => isr.some((id) => mayServe(answers.get(id))))) return { do: "report-loss" };
   if (first.base < tieredEnd) return { do: "use-bucket", from: first.base, to: Math.min(first.next, tieredEnd) };
-  if (first.isMissingOldest && [...first.answers.values()].every(isLost))
-    return { do: "raise-start", to: first.next, cause: "missing-files" };
   const skip = skipDeleted(first);
   if (skip !== null) return skip;
   if (gaps.some((gap) => blocksEligible(facts, gap))) return { do: "report-loss" };
+  // This also raises the high watermark, so a handover comes first: an ELR member that ends before the gap could later
+  // be elected, and would write new records at offsets that consumers have already skipped.
+  if (first.isMissingOldest && [...first.answers.values()].every(isLost))
+    return { do: "raise-start", to: first.next, cause: "missing-files" };
   const maySupply = (answer: Answer) =>
     answer.is === "compacted" ? answer.isIntact : !isLost(answer) && answer.is !== "outdated";
   const isExpected = gaps.some(({ answers }) => [...answers.values()].some(maySupply));
