@@ -2,7 +2,9 @@
  * A simulated human operator who restores offline log directories, as the broker's log message advises. Once the disk
  * works again, the operator replaces the directory if it is empty, and otherwise restarts the node.
  */
+import { partitionDirName } from "../../../broker/log/files/file-names.js";
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import { same } from "../../../controller/coordination/decide/partition-change.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
@@ -60,6 +62,24 @@ export class Operator {
     current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
   }
 
+  /**
+   * The first step of accepting a loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one
+   * stays eligible, because its disk could return. Once it has reported the loss, `#acceptLoss` applies.
+   */
+  #giveUpEligibility(node: SimNode, current: Incarnation): void {
+    const services = current.broker?.services;
+    if (services === undefined || !this.corruption.isCorrupt(node.id)) return;
+    const { coordination, nodeId } = services;
+    const isOnlyEligible = (p: PartitionImage) => p.leader === null && same([...p.isr, ...p.elr], [nodeId]);
+    const hasLog = (name: string) => node.logDirs.some((root) => node.machine.disk.tree.find(`${root}/${name}`));
+    const lost = [...partitionsOf(coordination.image)]
+      .filter(([p, topic]) => isOnlyEligible(p) && !hasLog(partitionDirName(topic, p.index)))
+      .map(([{ topicId, index }]) => ({ topicId, partition: index }));
+    if (lost.length === 0) return;
+    this.cluster.sim.say(node.machine.name, () => "the operator gives up the only eligible replicas of the lost disk");
+    current.worlds.broker.life.after(0, () => coordination.reportLost(lost));
+  }
+
   #act(node: SimNode, current: Incarnation, path: string): void {
     const { sim } = this.cluster;
     const { machine } = node;
@@ -74,6 +94,7 @@ export class Operator {
       const outcome = await current.broker?.services.replicas.replaceDirectory(path);
       if (outcome?.ok !== false) return;
       sim.say(machine.name, () => `the operator is refused: ${outcome.message}`);
+      this.#giveUpEligibility(node, current);
       this.#acceptLoss(node, current);
     };
     broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
