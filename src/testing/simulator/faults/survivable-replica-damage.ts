@@ -2,7 +2,7 @@
  * Tracks damaged segments and journals, so that faults stay within what replicas can repair from each other. Any number
  * of replicas may be damaged at the same time, under these conditions:
  *
- * - Each damaged batch has an intact, durable copy on another replica.
+ * - Each damaged batch has an intact, durable copy on another replica, which that replica's recovery will keep.
  * - A compacted log is only refetched whole, so one eligible replica has no damage at all. The same applies to a topic
  *   that does not wait for fsync. If both apply, a whole replica has synced its log beyond the damaged batches.
  * - Recovery cannot distinguish a damaged tail from a torn write. Only a comparison with another eligible replica
@@ -18,6 +18,7 @@ import {
   decodePartitionMetadata,
   JOURNAL_HALVES,
   PARTITION_METADATA,
+  SYNC_FAILED,
 } from "../../../broker/log/files/file-names.js";
 import { decodeJournal } from "../../../broker/log/journal/journal-format.js";
 import { NON_DURABLE_LIST } from "../../../broker/replication/non-durable-replicas.js";
@@ -142,7 +143,8 @@ export class ReplicaDamageTracker {
     const copies = others.map((id) => {
       const replica = isIntact(id) ? stored(this.cluster.node(id), topic, state) : null;
       const segments = replica === null ? [] : this.segmentsOf(replica, "durable");
-      return new Set(segments.flatMap(({ batches }) => batches.map(identityOf)));
+      const end = replica !== null && isDurable ? failedSyncEndOf(replica) : Infinity;
+      return new Set(segments.flatMap(({ batches }) => batches.filter(({ base }) => base < end).map(identityOf)));
     });
     const required = this.reassigned.has(topic) ? Math.max(1, others.length) : 1;
     return loss.batches.every((batch) => copies.filter((copy) => copy.has(identityOf(batch))).length >= required);
@@ -344,6 +346,18 @@ export class ReplicaDamageTracker {
 export function recoveryPointOf({ node, topic, state, directory }: StoredReplica): number {
   const checkpoint = node.machine.disk.durable(`${parentDirectory(directory)}/${RECOVERY_POINTS}`);
   return decodeCheckpoint(checkpoint)?.get(`${topic}-${state.index}`) ?? 0;
+}
+
+/**
+ * The offset from which recovery will discard a durable log because a sync failed, or Infinity. Those batches were
+ * never acknowledged, although a journal replay or a concurrent sync may have written them to disk.
+ */
+function failedSyncEndOf({ node, topic, state, directory }: StoredReplica): number {
+  const { disk } = node.machine;
+  const ofAllLogs = decodeCheckpoint(disk.cached(`${parentDirectory(directory)}/${SYNC_FAILED}`));
+  // Startup copies each entry to its partition directory. An empty marker discards nothing.
+  const copied = Buffer.from(disk.cached(`${directory}/${SYNC_FAILED}`) ?? []).toString();
+  return Math.min(ofAllLogs?.get(`${topic}-${state.index}`) ?? Infinity, copied === "" ? Infinity : Number(copied));
 }
 
 /** @returns null unless the replica is assigned to the node, and exactly one of its working disks has it */
