@@ -72,6 +72,13 @@ export interface UncheckedReplicas {
   readonly replicas: readonly NodeId[];
   /** The recovery of one of them discarded a batch or a journal frame. */
   readonly hasDiscarded: boolean;
+  /** If so, those whose own recovery discarded nothing. Absent if none is known. Read it with `mayHaveDiscarded`. */
+  readonly intact?: readonly NodeId[];
+}
+
+export function uncheckedReplicas(replicas: readonly NodeId[], hasDiscarded: boolean, intact: readonly NodeId[]) {
+  const unchecked: UncheckedReplicas = { replicas, hasDiscarded, ...(hasDiscarded && intact.length > 0 && { intact }) };
+  return { unchecked };
 }
 
 /**

@@ -11,7 +11,7 @@
 import { assert } from "../../platform/base/assert.js";
 import { epoch, nodeId, NO_UUID, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { DirectoryTable } from "./directory-id-table.js";
-import type { PartitionImage } from "./image-interfaces.js";
+import { uncheckedReplicas, type PartitionImage } from "./image-interfaces.js";
 
 const BLOCK_ROWS = 64;
 const FIXED = 7;
@@ -31,6 +31,8 @@ const LAST_KNOWN = 6;
 const RECOVERING = 1 << 8;
 const REASSIGNING = 1 << 9;
 const HAS_DISCARDED = 1 << 10;
+/** The remaining bits are `unchecked.intact` of the first 21 replicas. Any others count as having discarded data. */
+const INTACT_SHIFT = 11;
 const COUNT_MASK = 0xff;
 /** Flags in a replica's directory column: a reassignment in progress is adding or removing the replica. */
 const ADDING = 1 << 30;
@@ -125,8 +127,8 @@ export class PartitionColumns {
       removing: removing === 0 ? NONE : members(replicas, removing),
     };
     if (unchecked === 0) return row;
-    const hasDiscarded = (int(COUNT) & HAS_DISCARDED) !== 0;
-    return { ...row, unchecked: { replicas: members(replicas, unchecked), hasDiscarded } };
+    const intact = members(replicas, int(COUNT) >>> INTACT_SHIFT);
+    return { ...row, ...uncheckedReplicas(members(replicas, unchecked), (int(COUNT) & HAS_DISCARDED) !== 0, intact) };
   }
 
   /** Returns up to `limit` indexes of rows that match `wanted`, ascending from `first`. Allocates nothing per row. */
@@ -346,10 +348,7 @@ function widest(rows: readonly Pick<PartitionState, "replicas">[], minWidth: num
 }
 
 function members(replicas: readonly NodeId[], bits: number): NodeId[] {
-  const out: NodeId[] = [];
-  // I is in range.
-  for (let i = 0; i < replicas.length; i++) if ((bits & (1 << i)) !== 0) out.push(replicas[i] as NodeId);
-  return out;
+  return replicas.filter((_, i) => (bits & (1 << i)) !== 0);
 }
 
 /** Returns `chosen` as a bitmask over the row's replicas. */
@@ -386,7 +385,8 @@ function writeRow(
 /** The row's replicas must already have been written. */
 function writeState(block: Int32Array, at: number, width: number, state: RowState): void {
   const flags = (state.recovering ? RECOVERING : 0) | (state.unchecked?.hasDiscarded === true ? HAS_DISCARDED : 0);
-  block[at + COUNT] = ((block[at + COUNT] as number) & ~(RECOVERING | HAS_DISCARDED)) | flags;
+  const intact = bitsOf(block, at, state.unchecked?.intact ?? NONE) << INTACT_SHIFT;
+  block[at + COUNT] = ((block[at + COUNT] as number) & (COUNT_MASK | REASSIGNING)) | flags | intact;
   const unchecked = bitsOf(block, at, state.unchecked?.replicas ?? NONE);
   for (let i = 0, column = at + FIXED + width; i < width; i++, column++)
     block[column] = ((block[column] as number) & ~UNCHECKED) | ((unchecked & (1 << i)) === 0 ? 0 : UNCHECKED);

@@ -7,7 +7,13 @@ import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
 import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { BrokerState, ClusterImage } from "./image-implementation.js";
-import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } from "./image-interfaces.js";
+import {
+  type ConfigType,
+  type SecurityType,
+  SECURITY_TYPES,
+  type KeptType,
+  uncheckedReplicas,
+} from "./image-interfaces.js";
 import type { PartitionState, ReassignedRow, RowChange } from "./packed-partition-table.js";
 import type { TierChange } from "./tier-table.js";
 
@@ -249,15 +255,15 @@ const UNCLEAN = 2;
 
 type Ids = readonly number[];
 /** The optional last element of a row, which older builds ignore. */
-type WireUnchecked = readonly [] | readonly [readonly [Ids, boolean]];
+type WireUnchecked = readonly [] | readonly [readonly [Ids, boolean, Ids?]];
 type WireState = readonly [Ids, readonly string[], Ids, Ids, Ids, number, number, number, number, ...WireUnchecked];
 
 function uncheckedToWire({ unchecked }: Pick<PartitionState, "unchecked">): WireUnchecked {
-  return unchecked === undefined ? [] : [[unchecked.replicas, unchecked.hasDiscarded]];
+  return unchecked === undefined ? [] : [[unchecked.replicas, unchecked.hasDiscarded, unchecked.intact ?? []]];
 }
 
-function uncheckedFromWire(wire: readonly [Ids, boolean] | undefined): Pick<PartitionState, "unchecked"> {
-  return wire === undefined ? {} : { unchecked: { replicas: wire[0].map(nodeId), hasDiscarded: wire[1] } };
+function uncheckedFromWire(wire: WireUnchecked[0]): Pick<PartitionState, "unchecked"> {
+  return wire === undefined ? {} : uncheckedReplicas(wire[0].map(nodeId), wire[1], wire[2]?.map(nodeId) ?? []);
 }
 
 function stateToWire(state: PartitionState): WireState {

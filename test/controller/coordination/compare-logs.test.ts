@@ -213,6 +213,20 @@ describe("a replica that was eligible until it reported a loss", () => {
     expect(cluster.p).toMatchObject({ isr: [3], elr: [2], recovering: false, unchecked: { replicas: [2] } });
   });
 
+  test.each([
+    ["it did not", [], "2"],
+    ["it did", "all", "3"],
+  ] as const)("leads again with an unrepaired range only if the other discarded data: %s", (_, discarded, leader) => {
+    const cluster = afterOutage(discarded);
+    const ends: Ends = { 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
+    cluster.crash(3, "all");
+    cluster.lose(3);
+    expect(cluster.compare(ends)).toBe("3");
+    expect(cluster.p.unchecked).toEqual({ replicas: [2], hasDiscarded: discarded === "all" });
+    cluster.lose(3);
+    expect(cluster.compare(ends)).toBe(leader);
+  });
+
   test("is awaited until the timeout, and never leads without a comparison", () => {
     expect(afterLoss().compare({ 2: [1, 8] }, 9_999)).toBe("waiting");
     expect(afterLoss().compare({ 2: [1, 8] }, 10_000)).toBe("2 after the timeout");
@@ -354,6 +368,17 @@ describe("the mark", () => {
     expect(cluster.p.unchecked).toBeUndefined();
     cluster.fence(3);
     expect(cluster.p.leader).toBe(2);
+  });
+
+  test("names the replicas that discarded nothing, in records and snapshots, until they do", () => {
+    const cluster = afterOutage();
+    cluster.crash(3, "all");
+    const loader = new SnapshotLoader();
+    for (const block of snapshotBlocks(cluster.image)) loader.add(block);
+    cluster.image = loader.finish();
+    expect(cluster.p.unchecked).toEqual({ replicas: [2, 3], hasDiscarded: true, intact: [2] });
+    cluster.crash(2, "all");
+    expect(cluster.p.unchecked).toEqual({ replicas: [2, 3], hasDiscarded: true });
   });
 
   test("names the partitions that discarded data, is set in blocks, and survives a snapshot", () => {

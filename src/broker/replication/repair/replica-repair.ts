@@ -1,5 +1,5 @@
 /** Repairs one replica, in rounds, until it has no corrupt range. decide-repair.ts decides what happens in between. */
-import { isUnchecked } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { isUnchecked, mayHaveDiscarded } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import { offset, type NodeId } from "../../../platform/base/branded-id-types.js";
@@ -233,7 +233,7 @@ export class ReplicaRepair {
   #facts({ gaps: all, parts: { partition } }: RepairSources): RepairFacts {
     const { topic, role, log, tier, highWatermark } = this.replica;
     const { nodeId: self, coordination, defaults } = this.parts;
-    const isComplete = (id: NodeId) => !isUnchecked(partition, id) || partition.unchecked?.hasDiscarded !== true;
+    const isComplete = (id: NodeId) => !isUnchecked(partition, id) || !mayHaveDiscarded(partition, id);
     const isCaughtUp = (id: NodeId) => {
       const follower = role.name === "leader" ? role.view.followers.get(id) : undefined;
       if (follower === undefined || follower.brokerEpoch !== coordination.image.broker(id)?.epoch) return false;

@@ -13,7 +13,7 @@ import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive } from "./context.js";
 import type { ReportedEnd } from "./elections.js";
 import { changed, elected } from "./partition-change.js";
-import { canReportEnd, comparisonPeers, formerlyEligible } from "./unchecked-replicas.js";
+import { canReportEnd, comparisonPeers, formerlyEligible, mayHaveDiscarded } from "./unchecked-replicas.js";
 
 /** How long an election waits for another replica. After a power loss, machines can boot minutes apart. */
 export const COMPARISON_WAIT_MS = { intact: 10_000, discarded: 300_000 } as const;
@@ -108,13 +108,15 @@ type ReplicaEnd = ReportedEnd & { readonly id: NodeId };
  * Whether a former eligible replica may have committed records that an eligible one lacks. The eligible log is then a
  * prefix of the former one, so a higher epoch alone, which may be empty, proves nothing.
  */
-function continues({ unchecked }: PartitionImage, former: ReportedEnd, eligible: ReportedEnd): boolean {
+function continues(p: PartitionImage, former: ReplicaEnd, eligible: ReplicaEnd): boolean {
   const { lastEpoch, end, lastCorrupt } = former;
   if (end <= eligible.end || (lastEpoch >= 0 && lastEpoch < eligible.lastEpoch)) return false;
   if (lastCorrupt === undefined || lastCorrupt.next <= eligible.end) return true;
   // The eligible replica cannot supply this range, which would block the partition until an operator gives it up. The
-  // range was never committed unless the eligible log is damaged too, so only a sign of that justifies the outage.
-  return unchecked?.hasDiscarded === true && (lastCorrupt.base > eligible.end || lastCorrupt.next < end);
+  // range was never committed unless the eligible log is damaged too, so only discarded data justifies the outage.
+  // The former replica's counts only until it has led: it then hands over if no other replica supplies the range.
+  const hasDiscarded = mayHaveDiscarded(p, eligible.id) || mayHaveDiscarded(p, former.id);
+  return hasDiscarded && (lastCorrupt.base > eligible.end || lastCorrupt.next < end);
 }
 
 /** Logs with the same leader epoch at an offset are equal up to there. */

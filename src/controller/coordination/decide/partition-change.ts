@@ -28,6 +28,7 @@ export function changed(p: PartitionImage, next: NextPartition): PartitionChange
   if (
     same(marks.unchecked?.replicas ?? [], p.unchecked?.replicas ?? []) &&
     marks.unchecked?.hasDiscarded === p.unchecked?.hasDiscarded &&
+    same(marks.unchecked?.intact ?? [], p.unchecked?.intact ?? []) &&
     next.directories === undefined &&
     next.leader === p.leader &&
     same(next.isr, p.isr) &&

@@ -11,7 +11,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
-import type { PartitionImage, UncheckedReplicas } from "../../metadata/image-interfaces.js";
+import { uncheckedReplicas, type PartitionImage, type UncheckedReplicas } from "../../metadata/image-interfaces.js";
 import { REPLICA_REPAIR_LEVEL } from "../../metadata/records.js";
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
 
@@ -23,6 +23,11 @@ const mayBeUnchecked = ({ isr, elr, leader }: Eligibility, id: NodeId): boolean 
 
 export function isUnchecked(p: Eligibility & Pick<PartitionImage, "unchecked">, id: NodeId): boolean {
   return p.unchecked?.replicas.includes(id) === true && mayBeUnchecked(p, id);
+}
+
+/** Whether this replica is marked, and its own recovery may have discarded data. */
+export function mayHaveDiscarded({ unchecked }: Pick<PartitionImage, "unchecked">, id: NodeId): boolean {
+  return unchecked?.hasDiscarded === true && unchecked.replicas.includes(id) && unchecked.intact?.includes(id) !== true;
 }
 
 export function formerlyEligible({ replicas, isr, elr, unchecked }: PartitionImage): readonly NodeId[] {
@@ -61,10 +66,10 @@ export function uncheckedAfter(
   const stays = (id: NodeId) => isUnchecked(p, id) && mayBeUnchecked(next, id) && !checked.includes(id);
   const isNew = (id: NodeId) => id === crashed?.id && mayBeUnchecked(next, id);
   const replicas = p.replicas.filter((id) => stays(id) || isNew(id) || isFormer(id));
-  const hasDiscarded =
-    (p.unchecked?.hasDiscarded === true && replicas.some(stays)) ||
-    (crashed?.hasDiscarded === true && replicas.some(isNew));
-  return replicas.length === 0 ? {} : { unchecked: { replicas, hasDiscarded } };
+  const hasDiscarded = (id: NodeId) =>
+    (mayHaveDiscarded(p, id) && replicas.some(stays)) || (crashed?.hasDiscarded === true && isNew(id));
+  const intact = replicas.filter((id) => !hasDiscarded(id));
+  return replicas.length === 0 ? {} : uncheckedReplicas(replicas, intact.length < replicas.length, intact);
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import { epoch, nodeId, NO_UUID, uuid, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import type { BrokerState } from "../../metadata/image-implementation.js";
-import type { PartitionImage } from "../../metadata/image-interfaces.js";
+import { uncheckedReplicas, type PartitionImage } from "../../metadata/image-interfaces.js";
 import type { PartitionState } from "../../metadata/packed-partition-table.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 
@@ -71,6 +71,7 @@ interface StateNode {
     readonly recovering?: true;
     readonly unchecked?: readonly number[];
     readonly discarded?: true;
+    readonly intact?: readonly number[];
   };
 }
 
@@ -101,6 +102,7 @@ export function stateNode(p: PartitionImage, controllerEpoch: number): Uint8Arra
       ...(p.recovering ? { recovering: true } : {}),
       ...(p.unchecked === undefined ? {} : { unchecked: p.unchecked.replicas }),
       ...(p.unchecked?.hasDiscarded === true ? { discarded: true } : {}),
+      ...(p.unchecked?.intact === undefined ? {} : { intact: p.unchecked.intact }),
     },
   };
   return toJson(node);
@@ -126,7 +128,7 @@ export function readState(
     leaderEpoch: epoch(node.leader_epoch),
     partitionEpoch: version,
     recovering: own?.recovering === true,
-    ...(own?.unchecked && { unchecked: { replicas: known(own.unchecked), hasDiscarded: own.discarded === true } }),
+    ...(own?.unchecked && uncheckedReplicas(known(own.unchecked), own.discarded === true, known(own.intact ?? []))),
   };
 }
 
