@@ -76,6 +76,15 @@ export class Applier {
     this.world.own(running, "applying the quorum's log");
   }
 
+  /** Takes a snapshot as soon as an entry follows the newest one, whose file is damaged. */
+  replaceSnapshot(): void {
+    if (this.#snapshotting !== null) return;
+    if (this.#bytesSinceSnapshot < Infinity)
+      this.world.logger.error({ index: this.#snapshotAt }, "metadata snapshot is corrupt or missing: replacing it");
+    this.#bytesSinceSnapshot = Infinity;
+    if (this.#running === null) this.#considerSnapshot();
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     await this.#running;

@@ -19,7 +19,7 @@ import { roleOf } from "./member-state-report.js";
 import type { OpenedDisk } from "./store/open-metadata-directory.js";
 import type { RaftStore } from "./store/raft-store.js";
 import { GroupCommitQueue } from "./store/group-commit-queue.js";
-import type { Index, Member, MemberKey } from "./types.js";
+import type { Index, Member, MemberKey, Snapshot } from "./types.js";
 
 /**
  * After a snapshot chunk hits a full disk, chunks are dropped for this long, as each response would trigger a resend.
@@ -54,6 +54,8 @@ export class CoreLoop {
   readonly #heartbeat = () => heartbeat(this.raft);
   #installing: Promise<void> | null = null;
   #noChunksUntilMs = -Infinity;
+  /** The snapshot whose last chunk was sent most recently. */
+  #fullySent: Snapshot | null = null;
   #toldTerm = 0;
   #closed = false;
 
@@ -198,9 +200,18 @@ export class CoreLoop {
 
   async #sendChunk(chunk: Extract<Effect, { do: "send-chunk" }>): Promise<void> {
     const { snapshot, position, term, round } = chunk;
-    const bytes = await this.#store.snapshots.readChunk(snapshot, position, chunk.bytes);
-    // The snapshot was replaced, so reset the follower's progress to send the newer one.
-    if (bytes === null) return this.event({ kind: "connected", peer: chunk.to });
+    const { snapshots } = this.#store;
+    // A follower that finds the snapshot corrupt asks for it again.
+    const isResent = position === 0 && this.#fullySent === snapshot;
+    if (isResent) this.#fullySent = null;
+    const isDamaged = isResent && !(await snapshots.isIntact(snapshot));
+    const bytes = isDamaged ? null : await snapshots.readChunk(snapshot, position, chunk.bytes);
+    // The snapshot was replaced or must be, so reset the follower's progress to send the newer one.
+    if (bytes === null) {
+      if (snapshot === this.raft.snapshot) this.#applier.replaceSnapshot();
+      return this.event({ kind: "connected", peer: chunk.to });
+    }
+    if (position + bytes.length === snapshot.bytes) this.#fullySent = snapshot;
     const message = {
       kind: "snapshot",
       term,

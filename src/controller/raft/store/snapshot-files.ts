@@ -140,7 +140,16 @@ export class SnapshotFiles {
     for (const { path } of files.slice(KEEP)) await this.world.disk.unlink(path);
   }
 
-  /** @returns null if newer snapshots have replaced the file */
+  async isIntact(snapshot: Snapshot): Promise<boolean> {
+    try {
+      return (await this.#check(this.#path(snapshot), snapshot)) !== null;
+    } catch (error) {
+      if (error instanceof DiskFault && error.code === "missing") return false;
+      throw error;
+    }
+  }
+
+  /** @returns null if the file is too short or missing, for example because newer snapshots have replaced it */
   async readChunk(snapshot: Snapshot, position: number, bytes: number): Promise<Uint8Array | null> {
     let file: DiskFile;
     try {
