@@ -43,3 +43,23 @@ test("buffered bytes are read correctly from any position, across their chunks",
     }
   }
 });
+
+test("a scan adds placeholders in linear time, and a later one replaces the one at its position", async () => {
+  const { view } = new Incarnation(new MemoryDisk());
+  await view.makeDirectory("logs");
+  const file = new FilePool(view, { openFilesMax: 8 }).existing("logs/missing", 1000);
+  let comparisons = 0;
+  const at = (position: number, byte: number) => ({
+    get position() {
+      comparisons++;
+      return position;
+    },
+    bytes: Buffer.of(byte),
+  });
+  for (let position = 1; position < 1000; position++) file.addPlaceholder(at(position, 1));
+  expect(comparisons).toBeLessThan(5000);
+  file.addPlaceholder(at(2, 2));
+  file.addPlaceholder(at(0, 3));
+  const shown = new Uint8Array(4);
+  expect([file.readAt(0, shown), ...shown]).toEqual([4, 3, 1, 2, 1]);
+});

@@ -130,8 +130,8 @@ export class PooledFile implements DiskFile {
   #gone = false;
   /** The file was missing, and its new directory entry is not synced yet. */
   #isRecreated = false;
-  /** The placeholder batches that reads return in place of corrupt ranges. */
-  #placeholders: readonly Placeholder[] = [];
+  /** The placeholder batches that reads return in place of corrupt ranges, ordered by position. */
+  #placeholders: Placeholder[] = [];
   #held: WriteBuffer | null = null;
   used = false;
   /** Written since the last sync began. */
@@ -253,8 +253,8 @@ export class PooledFile implements DiskFile {
 
   /** Makes reads return the placeholder instead of the bytes on disk. */
   addPlaceholder(placeholder: Placeholder): void {
-    const others = this.#placeholders.filter(({ position }) => position !== placeholder.position);
-    this.#placeholders = [...others, placeholder].sort((a, b) => a.position - b.position);
+    const at = this.#placeholders.findLastIndex(({ position }) => position < placeholder.position) + 1;
+    this.#placeholders.splice(at, this.#placeholders[at]?.position === placeholder.position ? 1 : 0, placeholder);
   }
 
   /** Whether the position is within a corrupt range, after the header of its placeholder begins. */
