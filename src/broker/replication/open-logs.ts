@@ -23,7 +23,7 @@ export async function openLogs(
       found.slice(i, i + PARALLEL).map(async ({ topic, partition, topicId }) => {
         if (topicId === null) return onWithoutId(topic, partition);
         const which = { topic, partition, topicId, settings, durable: isDurable(topicId, partition), defersTorn: true };
-        onOpen(await directory.retryWhileFull(() => directory.openLog(which)));
+        onOpen(await directory.retryWhileFull(() => directory.openLog({ ...which, wasFound: true })));
       }),
     );
   }

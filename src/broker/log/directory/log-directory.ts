@@ -190,6 +190,8 @@ export class LogDirectory {
     /** Skips the queue of logs that wait to be opened. */
     readonly isUrgent?: boolean;
     readonly defersTorn?: boolean;
+    /** `found` has listed this log, so creating it means that its records are lost. */
+    readonly wasFound?: boolean;
   }): Promise<PartitionLog> {
     assert(!this.#closed, "the directory is open");
     const key = partitionDirName(which.topic, which.partition);
@@ -202,6 +204,7 @@ export class LogDirectory {
       const recovered = await recoverLog(this.services, {
         directory,
         fresh: isNew,
+        hasVanished: isNew && which.wasFound === true,
         recoveryPoint: this.#checkpoints.recoveryPoint(key), // if set for a missing directory, data was lost
         start: this.#checkpoints.logStart(key),
         cleanedTo: this.#checkpoints.cleanedTo(key),

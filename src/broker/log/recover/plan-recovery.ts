@@ -15,6 +15,8 @@ export interface RecoveryOptions {
   readonly directory: string;
   /** Whether the directory was just created and is empty. */
   readonly fresh: boolean;
+  /** Whether it was created in place of a directory that startup had just listed. */
+  readonly hasVanished?: boolean;
   /** The durable end offset from the last checkpoint, or null. */
   readonly recoveryPoint: number | null;
   readonly start: number | null;
@@ -60,6 +62,7 @@ export interface FoundLog {
   readonly hasHole: boolean;
   /** There is no segment, or an index belongs to a segment after the last. */
   readonly lacksNewestSegment?: boolean;
+  readonly hasVanished?: boolean;
 }
 
 export interface ScanPlan {
@@ -148,7 +151,7 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
 }
 
 function isLost(found: FoundLog, { end, cut, damagedAt: corruptAt }: ScannedLog): boolean {
-  if (found.markers.has(LOST) || corruptAt !== null) return true;
+  if (found.markers.has(LOST) || found.hasVanished === true || corruptAt !== null) return true;
   if (end < (found.syncedEnd ?? found.recoveryPoint ?? 0)) return true;
   if (cut !== null && keepsUnsynced(found)) return true;
   // A reboot may have lost unsynced, acknowledged records without a trace, and so may remounting a failed disk.
