@@ -24,7 +24,7 @@ export class LogCloser {
       if (state.touched) await this.saver.saveAll();
     });
     if (!isSaved) return this.giveUp();
-    state.services.checkpoints.recordRecoveryPoint(state.key, state.end);
+    this.saver.recordRecoveryPoint(state.end);
     this.stop();
   }
 

@@ -98,3 +98,22 @@ test("the batches before a torn write are kept, even if the mark is beyond it", 
   await sim.drive(() => log.truncateTo(offset(6)));
   expect(log.end).toBe(6);
 });
+
+test.each([
+  { damage: { is: "removed" }, stop: "a kill" },
+  { damage: { is: "removed" }, stop: "a clean shutdown" },
+  { damage: { is: "unreadable", from: 0, end: 16 }, stop: "a kill" },
+] as const)("copied gaps are not corruption if the mark is $damage.is after $stop", async ({ damage, stop }) => {
+  const { sim, machine, start, log } = await copied(
+    Buffer.concat([0, 5, 6, 9, 10].map((base) => emptyBatch({ base }))),
+    11,
+  );
+  if (stop === "a kill")
+    await sim.run(sim.nowMs + 10_000); // past a checkpoint
+  else await sim.drive(() => log.close().then(() => log.parts.services.checkpoints.saveRecoveryPoints()));
+  machine.crash();
+  machine.disk.damage("/data/t-0/compacted", damage);
+  machine.disk.damage("/data/t-0/leader-epoch-checkpoint", { is: "removed" }); // makes recovery scan all batches
+  const { recovery, repair, end } = await sim.drive(start);
+  expect([recovery.lostBelowDurable, repair.ranges, end]).toEqual([false, [], 11]);
+});

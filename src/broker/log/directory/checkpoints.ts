@@ -4,7 +4,7 @@
  * - recovery-point-offset-checkpoint: each log's durable end offset, written some time after it changes. Recovery scans
  *   from this offset, and treats missing records below it as lost.
  * - compacted-offset-checkpoint: how far each log is compacted and when its next tombstone expires, written after each
- *   pass.
+ *   pass. A log with offset gaps has an entry even before its first pass, in case it loses its compaction mark.
  * - log-start-offset-checkpoint: advanced log start offsets, written immediately so that deleted records cannot
  *   reappear.
  *
@@ -128,6 +128,13 @@ export class Checkpoints {
     this.#setDue(key, dueMs);
     this.#owed.add(this.#saveCleaned);
     this.#schedule();
+  }
+
+  /** Gives a log that may have offset gaps an entry, which is written with the recovery points. */
+  recordCompacted(key: string): void {
+    if (this.#cleaned.has(key)) return;
+    this.#cleaned.set(key, 0);
+    this.#owed.add(this.#saveCleaned);
   }
 
   /** Durably saves the log's compacted offset and its next compaction deadline. */

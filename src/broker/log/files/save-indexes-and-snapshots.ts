@@ -38,7 +38,13 @@ export class LogSaver {
     }
     await this.files.saveEpochs(this.state);
     await this.files.saveAborted(this.state);
-    checkpoints.recordRecoveryPoint(key, point);
+    this.recordRecoveryPoint(point);
+  }
+
+  recordRecoveryPoint(point: number): void {
+    const { key, compactedTo } = this.state;
+    if (compactedTo > 0) this.services.checkpoints.recordCompacted(key);
+    this.services.checkpoints.recordRecoveryPoint(key, point);
   }
 
   /**

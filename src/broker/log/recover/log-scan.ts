@@ -139,6 +139,9 @@ export class LogScan {
     const { buffers, indexes, diskSpace } = this.services;
     const { from, limit, durable, compactedTo } = this.range;
     const contiguousFrom = Math.max(durable, compactedTo);
+    // The topic's settings are unknown at startup, so only the checkpoint reveals a compacted log that lost its mark.
+    const { cleanedTo, settings } = this.options;
+    const gaps = cleanedTo === null ? offsetGapsIn({ compactedTo, settings, services: this.services }) : "expected";
     const visit = (header: BatchHeader, position: number, bytes: Buffer, at: number): boolean => {
       if (header.baseOffset >= limit) return false;
       // Nothing confirms the offset of a last batch after a gap, and a flipped bit would skip the records in between.
@@ -170,7 +173,7 @@ export class LogScan {
         compactedTo,
         isEpochRight,
         following,
-        gaps: offsetGapsIn({ compactedTo, settings: this.options.settings, services: this.services }),
+        gaps,
         contiguousFrom,
         checksums: true,
       };

@@ -100,7 +100,7 @@ export class RecoveryDirectory {
   }
 
   get compactedTo(): number {
-    return this.#number(COMPACTED) ?? 0;
+    return this.#number(COMPACTED, readDerivedFile) ?? 0;
   }
 
   /** The leader epoch checkpoint, or null if it is missing or corrupt. */

@@ -1,6 +1,6 @@
 /**
  * The replicas whose compaction mark a fault has removed or lowered, until the broker raises it again. Recovery does
- * not know the topic's settings, so whenever it scans such a log, it takes the offset gaps for corruption.
+ * not know the topic's settings, so it takes offset gaps for corruption unless the checkpoints cover them.
  */
 import { COMPACTED, SUSPECT } from "../../../broker/log/files/file-names.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
