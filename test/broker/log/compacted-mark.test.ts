@@ -67,6 +67,15 @@ test("a gap above the high watermark of a restarted leader survives a power loss
 });
 
 test.each([
+  { highWatermark: 6, end: 6 },
+  { highWatermark: 7, end: 1 },
+])("recovery drops a last batch after a gap only if committed ones are missing: %j", async ({ highWatermark, end }) => {
+  const { sim, machine, start } = await copied(WITH_GAP, highWatermark);
+  machine.crash();
+  expect((await sim.drive(start)).end).toBe(end);
+});
+
+test.each([
   { after: "a gap", base: 5 },
   { after: "a batch without records", base: 1 },
 ])("an uncommitted batch after $after is truncated alone", async ({ base }) => {

@@ -162,6 +162,17 @@ export const noTruncationBelowHw: Invariant = {
         .partitions.find(({ topic, partition }) => topic === facts.topic && partition === facts.partition);
       return own !== undefined && epoch < own.epoch && own.epoch < state.leaderEpoch;
     };
+    /**
+     * Whether recovery drops the last batch of a compacted log because it follows an offset gap, so that nothing
+     * confirms its offset. The log must lack later committed batches, so that it is not the last whole copy.
+     */
+    const isUnconfirmed = ({ facts, node, end }: LogReplica, [only, ...more]: readonly BatchFact[]): boolean =>
+      facts.compacted &&
+      only !== undefined &&
+      more.length === 0 &&
+      only.base > end &&
+      only.last + 1 < facts.committedEnd &&
+      rowOf(run.cluster.node(node), facts) === undefined;
     logs.onCut.on(({ replica, facts: gone }) => {
       const { facts, node } = replica;
       if (run.isCorrupt(node) || failedSyncs.mayLack(node) || injected.hasLostCache(node, facts)) return;
@@ -184,7 +195,7 @@ export const noTruncationBelowHw: Invariant = {
           !isDestroyed(replica.damage, fact) && // the probe still sees a batch in a bad sector
           !(wasDamaged && fact.last < replica.checkpointedStart), // see `isFiller`
       );
-      if (lost !== undefined && !isOvertaken(replica, lost))
+      if (lost !== undefined && !isOvertaken(replica, lost) && !isUnconfirmed(replica, gone))
         violate(
           `node ${node} truncates offset ${lost.base} of epoch ${lost.epoch} in ${facts.name}, but everything below ${facts.committedEnd} is committed`,
         );
