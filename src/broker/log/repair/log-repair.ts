@@ -23,6 +23,7 @@ import { CorruptionMarks } from "./corruption-marks.js";
 import type { ProducerHolder } from "./corruption-state.js";
 import { saveDeletedProducers, type ProducerSource } from "./deleted-producers.js";
 import { findMissingEnds, findMissingFiles } from "./find-missing-files.js";
+import { findRetriedBatch } from "./find-retried-batch.js";
 import type { FoundCorruption } from "./locate-corruption.js";
 import { needsReplay, replayRepaired } from "./replay-repaired.js";
 import { salvage } from "./salvage.js";
@@ -219,6 +220,11 @@ export class LogRepair {
       const left = await this.#marks.scan(segment, this.#guard(segment));
       return { ...fetched, isReadable: left.reduce((sum, range) => sum + range.next - range.base, 0) <= unfilled };
     });
+  }
+
+  /** @returns the position of the first of these batches that the log has again from `from` on, or their length */
+  findRetried(batches: Uint8Array, from: number): Promise<number> {
+    return findRetriedBatch(this.parts.state, batches, from, (segment, scan) => this.#obsoleting(segment, scan));
   }
 
   /** Fully scans the segments with known corruption, and returns all their corrupt ranges. */

@@ -86,6 +86,9 @@ export function processPartitionReply(
         if (log.end > step.to) followed.delay(world.clock.nowMs() + TRUNCATION_RETRY_MS);
       });
     case "set-aside":
+      // A wrong leader epoch is corruption like any other: its repair has the leader verify these offsets first.
+      if (step.from < (replica.isRefetching ? log.intact.end : log.end))
+        return replica.reportCorruption(toOffset(step.from));
       world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
       world.logger.warn(
         { ...where, damagedAt: step.from },

@@ -28,12 +28,13 @@ export interface Wanted {
 }
 
 export type Answer =
-  | { readonly is: "batches"; readonly batches: Uint8Array; readonly next: number }
+  /** `isCommitted`: the first batch is below that replica's high watermark. */
+  | { readonly is: "batches"; readonly batches: Uint8Array; readonly next: number; readonly isCommitted: boolean }
   /** The replica has lost these offsets too, or has deleted them locally. It may have those from `next` on. */
   | { readonly is: "corrupt"; readonly next: number }
   | { readonly is: "deleted"; readonly next: number; readonly start: number }
-  /** The replica is behind, has diverged, or no longer exists. */
-  | { readonly is: "absent" }
+  /** The replica is behind, has diverged, or no longer exists. `isBehind`: its log ends before these offsets. */
+  | { readonly is: "absent"; readonly isBehind?: true }
   /**
    * It has the offsets, but one of the logs was compacted there. It may have dropped a tombstone whose older value is
    * still in our log, so only a whole log can be copied.
@@ -48,7 +49,7 @@ export type Answer =
 export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (reply === null) return { is: "silent" };
   if (wanted.offset < reply.localStart) return { is: "deleted", next: reply.localStart, start: reply.start };
-  if (wanted.offset >= reply.end) return { is: "absent" };
+  if (wanted.offset >= reply.end) return { is: "absent", isBehind: true };
   if (reply.isCorrupt) return { is: "corrupt", next: reply.next };
   const compacted: Answer = { is: "compacted", isIntact: reply.corruptEnd === 0, end: reply.end };
   if (wanted.offset < Math.max(wanted.compactedTo, reply.compactedTo)) return compacted;
@@ -71,7 +72,8 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
     bytes += span.bytes;
   }
   if (previous === null) return rejection;
-  return { is: "batches", batches: records.subarray(0, bytes), next: previous.lastOffset + 1 };
+  const isCommitted = wanted.offset < reply.highWatermark;
+  return { is: "batches", batches: records.subarray(0, bytes), next: previous.lastOffset + 1, isCommitted };
 }
 
 function fits(wanted: Wanted, previous: BatchHeader | null, header: BatchHeader): boolean {

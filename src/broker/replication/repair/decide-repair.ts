@@ -37,6 +37,7 @@ export interface RepairFacts {
   readonly checkedElr: readonly NodeId[];
   /** The ELR members that have fetched up to the high watermark, and every record that this leader can still read. */
   readonly caughtUpElr: readonly NodeId[];
+  readonly isOnlyReplica: boolean;
   /** Whether the topic enables unclean leader election. */
   readonly acceptsLoss: boolean;
   /** For how long `awaitsAnswer` has held. */
@@ -52,6 +53,8 @@ export type RepairStep =
   | { readonly do: "refetch" }
   /** Truncate a torn write. `resigns`: another replica may then have the longer log, so the election is repeated. */
   | { readonly do: "truncate"; readonly to: number; readonly resigns: boolean }
+  /** Truncate a torn write and repeat the election, once another replica has verified its copy from there on. */
+  | { readonly do: "hand-over"; readonly from: number }
   /** Only the bucket has the offsets [from, to). Deleting the local log up to there sends their reads to it. */
   | { readonly do: "use-bucket"; readonly from: number; readonly to: number }
   /** The records below `to` are deleted on the leader or on a peer, or are on no replica. */
@@ -65,11 +68,11 @@ export function decideRepair(facts: RepairFacts): RepairStep {
   return facts.tornFrom === null ? asLeader(facts) : asElected(facts, facts.tornFrom);
 }
 
-/** Whether a leader's decision depends on a replica that has not answered conclusively. */
+/** Whether a leader's decision depends on a replica that has not answered conclusively. A torn write always does. */
 export function awaitsAnswer({ gaps, isr, tornFrom }: Pick<RepairFacts, "gaps" | "isr" | "tornFrom">): boolean {
   const isAwaited = ([id, { is }]: readonly [NodeId, Answer]) =>
-    tornFrom === null ? isr.includes(id) && (is === "silent" || is === "uncommitted") : is === "silent";
-  return gaps.some(({ answers }) => [...answers].some(isAwaited));
+    isr.includes(id) && (is === "silent" || is === "uncommitted");
+  return gaps.some(({ answers }) => tornFrom !== null || [...answers].some(isAwaited));
 }
 
 /**
@@ -86,17 +89,30 @@ function isLost({ is }: Answer): boolean {
   return is === "corrupt" || is === "deleted" || is === "absent";
 }
 
+/**
+ * A truncation also discards the intact batches after the hole. Either the hole is not committed, and then neither are
+ * they, or another replica must have them.
+ */
 function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
-  if (facts.failure !== null) return { do: "truncate", to: tornFrom, resigns: true };
+  const { acceptsLoss, complete, tieredEnd } = facts;
+  const truncate = (resigns: boolean): RepairStep => ({ do: "truncate", to: tornFrom, resigns });
+  if (facts.failure !== null)
+    return facts.isOnlyReplica || acceptsLoss ? truncate(true) : { do: "hand-over", from: tornFrom };
   const gap = facts.gaps.find(({ base }) => base === tornFrom);
   if (gap === undefined) return WAIT;
   const skip = skipDeleted(gap);
   if (skip !== null) return skip;
-  // Otherwise the records may be committed, and the replica that is away would discard their last copy.
-  const mayTimeOut = facts.acceptsLoss || facts.complete.some((id) => gap.answers.get(id)?.is === "absent");
-  if (awaitsAnswer(facts) && !(mayTimeOut && facts.waitedMs >= HANDOVER_AFTER_MS)) return WAIT;
-  const lacks = ({ is }: Answer) => is === "absent" || is === "corrupt" || is === "silent";
-  return { do: "truncate", to: tornFrom, resigns: ![...gap.answers.values()].every(lacks) };
+  const answers = [...gap.answers.values()];
+  const lacks = ({ is }: Answer) => is === "absent" || is === "corrupt";
+  const endsBefore = (answer: Answer | undefined) => answer?.is === "absent" && answer.isBehind === true;
+  const isUncommitted = gap.base >= tieredEnd && complete.some((id) => endsBefore(gap.answers.get(id)));
+  if ((acceptsLoss || isUncommitted) && facts.waitedMs >= HANDOVER_AFTER_MS)
+    return truncate(!answers.every((answer) => lacks(answer) || answer.is === "silent"));
+  if (gap.base < tieredEnd) return { do: "use-bucket", from: gap.base, to: Math.min(gap.next, tieredEnd) };
+  if (answers.every(lacks)) return truncate(false);
+  // A compacted log is only ever copied whole. If the hole is committed, this one is not that copy.
+  const isCompacted = answers.some(({ is }) => is === "compacted");
+  return isCompacted && answers.every((answer) => isLost(answer) || answer.is === "compacted") ? truncate(true) : WAIT;
 }
 
 /**

@@ -4,6 +4,7 @@ import type { PartitionImage } from "../../../controller/metadata/image-interfac
 import { REPLICA_REPAIR_LEVEL } from "../../../controller/metadata/records.js";
 import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
+import { readBatchHeader } from "../../../protocol/records/batch.js";
 import type { CorruptRange } from "../../log/recover/corrupt-range.js";
 import type { ProducerHolder } from "../../log/repair/corruption-state.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
@@ -12,7 +13,9 @@ import type { Replica } from "../replica.js";
 import { assessReply, type Answer, type Wanted } from "./assess-reply.js";
 import type { BucketProducers } from "./bucket-producers.js";
 import type { Gap } from "./decide-repair.js";
-import type { RepairClient } from "./repair-messages.js";
+import type { RepairClient, RepairReply } from "./repair-messages.js";
+
+type Answers = ReadonlyMap<NodeId, Answer>;
 
 export interface RepairSourcesParts {
   readonly self: NodeId;
@@ -88,12 +91,7 @@ export class RepairSources {
     for (let offset = range.base; (offset = Math.max(offset, log.start)) < range.next;) {
       const wanted = { ...ours, offset, floor };
       let answers = await this.#askAll(wanted, anchorOffset);
-      // A newer epoch comes first, because it would have replaced the batches of the expected one.
-      if (this.#isLastResort(answers) && log.repair.mayHideEpoch(range.next))
-        answers = await this.#askAll({ ...wanted, takesUnknownEpoch: true }, anchorOffset);
-      const isUncommitted = [...answers.values()].some(({ is }) => is === "uncommitted");
-      if (isUncommitted && this.#isLastResort(answers))
-        answers = await this.#askAll({ ...wanted, takesUncommitted: true }, anchorOffset);
+      if (this.#isLastResort(answers)) answers = await this.#askUnproven(wanted, anchorOffset, answers);
       const all = [...answers.values()];
       const supplied = all.find((answer) => answer.is === "batches");
       const base = offset;
@@ -113,12 +111,30 @@ export class RepairSources {
    */
   async verify(leader: NodeId, from: number): Promise<boolean> {
     if (this.#obstacle(leader)?.is === "outdated") return true;
+    return await this.#verifyOn(leader, from, () => true);
+  }
+
+  /**
+   * The same for an elected replica. No other replica is known to have all committed records, so one must have this
+   * very log up to its end.
+   * @returns whether a replica has verified its copy
+   */
+  async findCopy(from: number): Promise<boolean> {
+    const { log } = this.replica;
+    const epoch = log.epochAt(toOffset(log.end - 1));
+    const isSameLog = ({ anchorEpoch }: RepairReply) => epoch >= 0 && anchorEpoch === epoch;
+    for (const id of this.#peers)
+      if (this.#obstacle(id) === null && (await this.#verifyOn(id, from, isSameLog))) return true;
+    return false;
+  }
+
+  async #verifyOn(id: NodeId, from: number, isComplete: (reply: RepairReply) => boolean): Promise<boolean> {
     const { topicId, partition, log } = this.replica;
     const upTo = log.end;
     for (let offset = from; offset < upTo;) {
-      const query = { topicId, partition, offset, upTo, verifiesOnly: true, anchorOffset: -1 };
-      const reply = (await this.parts.client?.ask(leader, query)) ?? null;
-      if (reply === null || reply.isCorrupt || reply.corruptEnd > from) return false;
+      const query = { topicId, partition, offset, upTo, verifiesOnly: true, anchorOffset: upTo - 1 };
+      const reply = (await this.parts.client?.ask(id, query)) ?? null;
+      if (reply === null || reply.isCorrupt || reply.corruptEnd > from || !isComplete(reply)) return false;
       if (offset >= reply.end) break;
       offset = Math.max(reply.next, reply.localStart, offset + 1);
     }
@@ -156,21 +172,42 @@ export class RepairSources {
   }
 
   /** Whether a leader has heard from every replica, and none has supplied batches or could take over. */
-  #isLastResort(answers: ReadonlyMap<NodeId, Answer>): boolean {
+  #isLastResort(answers: Answers): boolean {
     const { self, partition } = this.parts;
+    // An in-sync replica learns the high watermark or takes over, but only once this one has begun to lead.
+    const isAwaited = (id: NodeId) => partition.isr.includes(id) && this.replica.role.name === "leader";
     const lacks = ([id, { is }]: readonly [NodeId, Answer]) =>
-      is === "absent" || is === "corrupt" || is === "deleted" || (is === "uncommitted" && !partition.isr.includes(id));
+      is === "absent" || is === "corrupt" || is === "deleted" || (is === "uncommitted" && !isAwaited(id));
     return partition.leader === self && [...answers].every(lacks);
   }
 
+  /**
+   * Asks for batches that nothing proves to be ours: those of the expected epoch, and those of an epoch that the range
+   * may hide. If both exist, either may have replaced the other, so neither is taken unless it is committed.
+   */
+  async #askUnproven(wanted: Wanted, anchorOffset: number, answers: Answers): Promise<Answers> {
+    const supplied = (of: Answers) => [...of.values()].find((answer) => answer.is === "batches");
+    const newer = this.replica.log.repair.mayHideEpoch(wanted.next)
+      ? await this.#askAll({ ...wanted, takesUnknownEpoch: true }, anchorOffset)
+      : answers;
+    const rival = supplied(newer);
+    const isSettled = rival === undefined ? !this.#isLastResort(newer) : rival.isCommitted;
+    if (isSettled || ![...answers.values()].some(({ is }) => is === "uncommitted")) return newer;
+    const expected = await this.#askAll({ ...wanted, takesUncommitted: true }, anchorOffset);
+    if (rival === undefined) return expected;
+    return this.#isLastResort(expected) ? newer : answers;
+  }
+
   /** Asks one replica after the other, until one supplies batches. */
-  async #askAll(wanted: Wanted, anchorOffset: number): Promise<ReadonlyMap<NodeId, Answer>> {
+  async #askAll(wanted: Wanted, anchorOffset: number): Promise<Answers> {
     const { topicId, partition } = this.replica;
     const { offset, next: upTo } = wanted;
     const query = { topicId, partition, offset, upTo, verifiesOnly: offset < wanted.compactedTo, anchorOffset };
     const answers = new Map<NodeId, Answer>();
     for (const id of this.#peers) {
-      const answer = this.#obstacle(id) ?? assessReply(wanted, (await this.parts.client?.ask(id, query)) ?? null);
+      let answer = this.#obstacle(id) ?? assessReply(wanted, (await this.parts.client?.ask(id, query)) ?? null);
+      if (wanted.takesUnknownEpoch === true || wanted.takesUncommitted === true)
+        answer = await this.#withoutRetried(answer, upTo);
       answers.set(id, answer);
       if (answer.is === "silent") this.#silent.add(id);
       if (answer.is !== "batches") continue;
@@ -179,6 +216,16 @@ export class RepairSources {
       break;
     }
     return answers;
+  }
+
+  /** Nothing proves that the batches of a last resort are ours. From one that we have again later, they are not. */
+  async #withoutRetried(answer: Answer, from: number): Promise<Answer> {
+    if (answer.is !== "batches") return answer;
+    const { batches } = answer;
+    const position = await this.replica.log.repair.findRetried(batches, from);
+    if (position === batches.length) return answer;
+    if (position === 0) return { is: "absent" };
+    return { ...answer, batches: batches.subarray(0, position), next: readBatchHeader(batches, position).baseOffset };
   }
 
   #obstacle(id: NodeId): Answer | null {

@@ -184,12 +184,19 @@ export class ReplicaRepair {
         return "wait";
       case "truncate":
         return this.#truncateTorn(step.to, step.resigns && partition.replicas.length > 1);
+      case "hand-over": {
+        const isCopied = await sources.findCopy(step.from);
+        const isCurrent = replica.role === role && !replica.busy && log.repair.tornFrom === step.from;
+        return isCopied && isCurrent ? this.#truncateTorn(step.from, true) : "wait";
+      }
       case "refetch":
         return this.#refetch(segments, sources);
       case "use-bucket": {
         const end = (await this.parts.tier?.confirmUploaded(replica, step.to)) ?? 0;
         // A lost object may end the confirmed offsets before the gap. Deleting those would repair nothing.
-        if (end > step.from && replica.role === role && !replica.busy) await log.dropLocal(Math.min(end, log.end));
+        if (end <= step.from || replica.role !== role || replica.busy) return log.start > start ? "progress" : "wait";
+        if (role.name === "offline") replica.raiseHighWatermark(Math.min(end, log.end)); // uploaded, so committed
+        await log.dropLocal(Math.min(end, log.end));
         return log.start > start ? "progress" : "wait";
       }
       case "raise-start":
@@ -258,6 +265,7 @@ export class ReplicaRepair {
       complete: [...partition.isr, ...partition.elr].filter(isComplete),
       checkedElr: partition.elr.filter((id) => !isUnchecked(partition, id)),
       caughtUpElr: partition.elr.filter(isCaughtUp),
+      isOnlyReplica: partition.replicas.length === 1,
       acceptsLoss: topicSettingText(coordination.image, topic, "unclean.leader.election.enable", defaults) === "true",
       waitedMs: nowMs - (this.#awaitedSinceMs ?? nowMs),
     };
@@ -324,7 +332,8 @@ export class ReplicaRepair {
     const { awaited, tornFrom } = log.repair;
     if (step.do === "wait" && this.world.clock.nowMs() - this.#sinceMs < BACKOFF.maxMs) return; // peers may be starting
     const replicas = Object.fromEntries(Array.from(gap?.answers ?? [], ([id, { is }]) => [id, is]));
-    const isUsual = gap?.base === tornFrom && !Object.values(replicas).includes("silent");
+    const isUsual =
+      gap?.base === tornFrom && Object.values(replicas).every((is) => is !== "silent" && is !== "outdated");
     if ((gap === undefined || isUsual) && awaited.length === 0) return;
     const fields = gap === undefined ? { awaited } : { from: gap.base, to: gap.next, replicas };
     const key = JSON.stringify([step, fields]);

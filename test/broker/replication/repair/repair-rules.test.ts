@@ -54,7 +54,11 @@ describe("another replica's batches", () => {
 
   test("are taken only up to a gap", () => {
     const records = Buffer.concat([batch(10, 12), batch(13, 20)]);
-    expect(assessReply(WANTED, { ...REPLY, records })).toEqual({ is: "batches", batches: batch(10, 12), next: 12 });
+    expect(assessReply(WANTED, { ...REPLY, records })).toMatchObject({
+      is: "batches",
+      batches: batch(10, 12),
+      next: 12,
+    });
   });
 });
 
@@ -70,6 +74,8 @@ describe("a range that no replica has supplied", () => {
     { ...TORN, acceptsLoss: true },
   ];
   const ABSENT: Answer = { is: "absent" };
+  const BEHIND: Answer = { is: "absent", isBehind: true };
+  const FAILED = { ...TORN, failure: "no-space" } as const;
   const CRASHED_ELR = { isr: [SELF], complete: [SELF, SECOND], highWatermark: 10 };
   const ELR = { ...CRASHED_ELR, checkedElr: [SECOND] };
   const CAUGHT_UP = { ...CRASHED_ELR, complete: [SELF], caughtUpElr: [SECOND] };
@@ -136,11 +142,32 @@ describe("a range that no replica has supplied", () => {
     ["is not skipped while a replica may have it", deleted(20), SILENT, TORN, wait(true)],
     ["is not truncated before all have answered", CORRUPT, SILENT, TORN, wait(true)],
     ["is never truncated while it may be committed", CORRUPT, SILENT, { ...VOUCHED, waitedMs: 1e9 }, wait(true)],
-    ["is not truncated because an incomplete log lacks it", ABSENT, SILENT, { ...TORN, waitedMs: 1e9 }, wait(true)],
-    ["waits briefly if a complete log lacks it", ABSENT, SILENT, { ...VOUCHED, waitedMs: DUE - 1 }, wait(true)],
-    ["is then truncated", ABSENT, SILENT, { ...VOUCHED, waitedMs: DUE }, truncate(false)],
+    ["is not truncated because an incomplete log lacks it", BEHIND, SILENT, { ...TORN, waitedMs: 1e9 }, wait(true)],
+    ["waits briefly if a complete log lacks it", BEHIND, SILENT, { ...VOUCHED, waitedMs: DUE - 1 }, wait(true)],
+    ["is then truncated", BEHIND, SILENT, { ...VOUCHED, waitedMs: DUE }, truncate(false)],
     ["times out in an unclean election", CORRUPT, SILENT, { ...UNCLEAN, waitedMs: DUE }, truncate(false)],
-    ["repeats the election if another log is then longer", { is: "uncommitted" }, CORRUPT, TORN, truncate(true)],
+    [
+      "is not truncated because a complete log has other batches",
+      ABSENT,
+      SILENT,
+      { ...VOUCHED, waitedMs: 1e9 },
+      wait(true),
+    ],
+    ["is not truncated while a replica has batches there", { is: "uncommitted" }, CORRUPT, TORN, wait(true)],
+    ["is not truncated while a replica cannot be asked", { is: "outdated" }, CORRUPT, TORN, wait(true)],
+    ["repeats an unclean election then", { is: "outdated" }, CORRUPT, { ...UNCLEAN, waitedMs: DUE }, truncate(true)],
+    ["repeats the election if a compacted log has it", compacted(true), CORRUPT, TORN, truncate(true)],
+    ["is not truncated in a compacted log while a replica is down", compacted(true), SILENT, TORN, wait(true)],
+    [
+      "is not truncated if the bucket has it",
+      deleted(0),
+      ABSENT,
+      { ...TORN, tieredEnd: 15 },
+      { do: "use-bucket", from: 10, to: 15 },
+    ],
+    ["needs another copy if its repair has failed", SILENT, SILENT, FAILED, { do: "hand-over", from: 10 }],
+    ["needs none on the only replica", SILENT, SILENT, { ...FAILED, isOnlyReplica: true }, truncate(true)],
+    ["needs none in an unclean election", SILENT, SILENT, { ...FAILED, acceptsLoss: true }, truncate(true)],
     ["never moves a follower's start by itself", CORRUPT, CORRUPT, { ...FOLLOWER, ...OLDEST }, wait(true)],
     ["follows the leader's start", deleted(20), CORRUPT, FOLLOWER, raise(20, "leader")],
     ["is refetched by a follower of a compacted log", compacted(true), CORRUPT, FOLLOWER, REFETCH],
@@ -153,7 +180,7 @@ describe("a range that no replica has supplied", () => {
     ]);
     const gaps = [{ base: 10, next: 20, isMissingOldest, answers }];
     const usual = { self: SELF, leader: SELF, isr: [SELF, SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const election = { complete: [], checkedElr: [], caughtUpElr: [], acceptsLoss: false };
+    const election = { complete: [], checkedElr: [], caughtUpElr: [], isOnlyReplica: false, acceptsLoss: false };
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 
@@ -165,7 +192,15 @@ describe("a range that no replica has supplied", () => {
       answers: new Map([[SECOND, answer]]),
     });
     const facts = { self: SELF, ...FOLLOWER, isr: [SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const rest = { complete: [], checkedElr: [], caughtUpElr: [], acceptsLoss: false, tieredEnd: 0, waitedMs: 0 };
+    const rest = {
+      complete: [],
+      checkedElr: [],
+      caughtUpElr: [],
+      isOnlyReplica: false,
+      acceptsLoss: false,
+      tieredEnd: 0,
+      waitedMs: 0,
+    };
     expect(decideRepair({ ...facts, ...rest, gaps: [gap(15, CORRUPT), gap(30, ABSENT)] })).toEqual(wait(true));
   });
 });

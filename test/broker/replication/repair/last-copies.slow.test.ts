@@ -1,0 +1,157 @@
+/** No replica discards intact batches that may be the last copies, or repairs its log with diverged ones. */
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
+import { PartitionLog } from "../../../../src/broker/log/partition-log.js";
+import { RepairSources } from "../../../../src/broker/replication/repair/repair-sources.js";
+import { DiskFault } from "../../../../src/platform/world/disk.js";
+import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
+import { DamagedCluster } from "../damaged-cluster.js";
+
+const VALUES = ["a", "b", "c", "d", "e", "f"].map((letter) => letter.repeat(200));
+const SEGMENT = "/data/t-0/00000000000000000000.log";
+
+let stage: DamagedCluster;
+afterEach(async () => {
+  vi.restoreAllMocks();
+  expect(stage.faults).toEqual([]);
+  await stage.end();
+});
+
+const diskOf = (id: number) => stage.cluster.node(id).machine.disk;
+const replicaOn = (id: number) =>
+  stage.cluster.node(id).current?.broker?.services.replicas.replica(stage.partition().topicId, 0);
+const values = async () => (await stage.read()).map((record) => record.split(":")[1]);
+const torn = (batch: Buffer | undefined) => Buffer.from(batch ?? []).fill(0, 0, 100);
+
+async function write(ids: readonly number[], ...more: readonly string[]): Promise<void> {
+  await stage.write(...more);
+  const end = Math.max(...ids.map((id) => replicaOn(id)?.log.end ?? 0));
+  await stage.until("all are synced", () => ids.every((id) => splitBatches(stage.bytesOf(id)).spans.length === end));
+}
+
+async function written(minIsr = 2): Promise<readonly [number, number]> {
+  stage = await DamagedCluster.make(5);
+  const [a = 0, b = 0] = await stage.create(2, [["min.insync.replicas", `${minIsr}`]]);
+  await write([a, b], ...VALUES);
+  return [a, b];
+}
+
+/** Cuts the power, and replaces the batches of each replica. */
+async function afterPowerLoss(
+  ids: readonly number[],
+  change: (id: number, batches: Buffer[]) => Buffer[],
+): Promise<void> {
+  for (const id of ids) Object.assign(stage.cluster.node(id), { wanted: false }).machine.powerLoss("none");
+  for (const id of ids) {
+    const bytes = stage.bytesOf(id);
+    const batches = splitBatches(bytes).spans.map((span) => bytes.subarray(span.position, span.position + span.bytes));
+    for (const path of stage.files(id, /\/(replication|recovery-point)-offset-checkpoint$/))
+      diskOf(id).tree.unlink(path);
+    diskOf(id).replaceFile(SEGMENT, Buffer.concat(change(id, batches)));
+    diskOf(id).tree.makeDurable();
+  }
+  for (const id of ids) stage.cluster.node(id).start();
+  await stage.until("all are ready", () => ids.every((id) => stage.isReady(id)));
+}
+
+describe("an elected replica that cannot rewrite its segment", () => {
+  const failSplices = () =>
+    vi.spyOn(LogRepair.prototype, "splice").mockRejectedValue(new DiskFault("full", SEGMENT, "no space"));
+
+  test.each([
+    ["ends before them", (batches: Buffer[]) => batches.slice(0, 3)],
+    ["has a hole among them", (batches: Buffer[]) => batches.with(4, torn(batches[4]))],
+  ])("keeps the batches after its hole if the other replica %s", async (_, other) => {
+    const [a, b] = await written();
+    const splice = failSplices();
+    await afterPowerLoss([a, b], (id, batches) => (id === a ? batches.with(1, torn(batches[1])) : other(batches)));
+    await stage.sim.sleep(20_000);
+    expect(splice).toHaveBeenCalled();
+    expect([a, b].flatMap((id) => stage.files(id, /\.damaged$/))).toEqual([]);
+    splice.mockRestore();
+    await stage.sim.sleep(30_000);
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test("hands over to a replica that has verified its copy", async () => {
+    const [a, b] = await written();
+    failSplices();
+    const search = vi.spyOn(RepairSources.prototype, "findCopy");
+    // The other replica reports a loss too, so that the preferred one is elected.
+    await afterPowerLoss([a, b], (id, batches) => {
+      if (id === b) diskOf(b).replaceFile("/data/t-0/lost", Buffer.alloc(0));
+      return id === a ? batches.with(1, torn(batches[1])) : batches;
+    });
+    await stage.inSync(2);
+    expect(search).toHaveBeenCalled();
+    expect(await values()).toEqual(VALUES);
+  });
+});
+
+test("a hole that hides a new leader epoch is not filled with a diverged batch that was retried", async () => {
+  const [a, b] = await written();
+  await stage.stopNode(a, "clean");
+  await stage.startNode(a);
+  await stage.inSync(2);
+  await write([a, b], "y".repeat(200), "retried");
+  // `b` has the first attempt in the old epoch. `a` has another batch there, which is torn, and then the retry.
+  await afterPowerLoss([a, b], (id, batches) => {
+    diskOf(id).tree.unlink("/data/t-0/leader-epoch-checkpoint");
+    if (id === a) return batches.with(6, torn(batches[6]));
+    const first = Buffer.from(batches[7] ?? []);
+    stampBase(first, 0, { offset: 6, epoch: readBatchHeader(batches[5] as Buffer, 0).leaderEpoch });
+    return [...batches.slice(0, 6), first];
+  });
+  await stage.inSync(2);
+  expect(await values()).toEqual(VALUES);
+});
+
+test("a hole is not filled by a guess if two replicas have different batches for it", async () => {
+  stage = await DamagedCluster.make(7);
+  const ids = await stage.create(3, [["min.insync.replicas", "2"]]);
+  const [a, b] = ids;
+  await write(ids, ...VALUES);
+  const oldEpoch = stage.partition().leaderEpoch;
+  while (stage.partition().leaderEpoch < oldEpoch + 2) {
+    const leader = stage.partition().leader ?? expect.fail("there is no leader");
+    await stage.stopNode(leader, "clean");
+    await stage.startNode(leader);
+    await stage.inSync(3);
+  }
+  await write(ids, "newest");
+  // `b` led the epoch in between without offset 5, and wrote another batch there. The third replica has the right one.
+  await afterPowerLoss(ids, (id, batches) => {
+    if (id === a) return batches.with(5, torn(batches[5]));
+    diskOf(id).tree.unlink("/data/t-0/leader-epoch-checkpoint");
+    if (id !== b) return batches.slice(0, 6);
+    const other = buildBatch([{ key: null, value: Buffer.from("diverged"), timestamp: 0 }]);
+    stampBase(other, 0, { offset: 5, epoch: oldEpoch + 1 });
+    return [...batches.slice(0, 5), Buffer.from(other)];
+  });
+  await stage.sim.sleep(30_000);
+  expect(ids.map((id) => stage.bytesOf(id).includes("diverged"))).toEqual([false, true, false]);
+  expect(stage.bytesOf(ids[2] ?? 0).includes(VALUES[5] ?? "")).toBe(true);
+  await stage.stopNode(b ?? 0, "clean");
+  await stage.run((client) => unregisterBroker(client, b ?? 0));
+  await stage.inSync(2);
+  expect(await values()).toEqual([...VALUES, "newest"]);
+});
+
+test("a follower with a wrong leader epoch keeps its batches until the leader has verified its own", async () => {
+  const [, b] = await written(1);
+  const verify = vi.spyOn(RepairSources.prototype, "verify").mockResolvedValue(false);
+  const truncate = vi.spyOn(PartitionLog.prototype, "truncateTo");
+  const { state } = replicaOn(b)?.log.repair.parts ?? expect.fail("the follower is down");
+  state.beginEpoch(64, 2); // saved in the checkpoint at shutdown
+  await stage.stopNode(b, "clean");
+  await stage.startNode(b);
+  await stage.sim.sleep(60_000);
+  expect(truncate).not.toHaveBeenCalled();
+  expect(verify).toHaveBeenCalled();
+  verify.mockRestore();
+  await stage.inSync(2);
+  expect(await values()).toEqual(VALUES);
+});
