@@ -299,6 +299,9 @@ export class ReplicaDamageTracker {
       if (now === undefined) return own.start > base;
       if (now.base < base) {
         if (now.batches.some(({ last }) => last >= base)) return true; // an earlier file has those offsets
+        // Compaction also renews the earlier file, while the broker's log still includes the missing one.
+        const log = node.current?.broker?.services.replicas.replica(state.topicId, state.index)?.log;
+        if (log?.segments.some((one) => one.base === base) === true) return false;
         const next = segments.find((one) => one.base > base)?.base ?? end;
         return !files.includes(now.content) && this.#isCompactedAway(topic, state, base, next);
       }
