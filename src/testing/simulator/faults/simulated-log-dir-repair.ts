@@ -65,15 +65,21 @@ export class Operator {
   /**
    * The first step of accepting a loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one
    * stays eligible, because its disk could return. Once it has reported the loss, `#acceptLoss` applies.
+   *
+   * This requires file damage on another replica. Otherwise the operator would hide a bug that makes intact replicas
+   * ineligible.
    */
   #giveUpEligibility(node: SimNode, current: Incarnation): void {
     const services = current.broker?.services;
     if (services === undefined || !this.corruption.isCorrupt(node.id)) return;
     const { coordination, nodeId } = services;
     const isOnlyEligible = (p: PartitionImage) => p.leader === null && same([...p.isr, ...p.elr], [nodeId]);
+    const { damaged } = this.corruption.replicas;
+    const wasOtherDamaged = ({ replicas, topicId, index }: PartitionImage) =>
+      replicas.some((id) => id !== nodeId && damaged.wasEverDamaged(id, topicId, index));
     const hasLog = (name: string) => node.logDirs.some((root) => node.machine.disk.tree.find(`${root}/${name}`));
     const lost = [...partitionsOf(coordination.image)]
-      .filter(([p, topic]) => isOnlyEligible(p) && !hasLog(partitionDirName(topic, p.index)))
+      .filter(([p, topic]) => isOnlyEligible(p) && wasOtherDamaged(p) && !hasLog(partitionDirName(topic, p.index)))
       .map(([{ topicId, index }]) => ({ topicId, partition: index }));
     if (lost.length === 0) return;
     this.cluster.sim.say(node.machine.name, () => "the operator gives up the only eligible replicas of the lost disk");
