@@ -1887,6 +1887,28 @@ test("a lookup by time in a compacted log may miss only what compaction may have
   expect(judged(["a, deleted", "b"], "before")).toEqual(["found-by-time"]);
 });
 
+test.each([
+  { missed: "a marker", sinceMs: 35, offset: 2, tombstone: false, end: "commit", isRemovable: true },
+  { missed: "an aborted record", sinceMs: 20, offset: 1, tombstone: false, end: "abort", isRemovable: true },
+  { missed: "a tombstone before a marker", sinceMs: 20, offset: 1, tombstone: true, end: "commit", isRemovable: true },
+  { missed: "a committed value", sinceMs: 20, offset: 1, tombstone: false, end: "commit", isRemovable: false },
+] as const)("a lookup by time may miss $missed only if compaction can remove it", (story) => {
+  const { sinceMs, offset, tombstone, end, isRemovable } = story;
+  for (const isCompacted of [true, false]) {
+    const tale = new Tale({ isCompacted: () => isCompacted });
+    const [writer, transaction] = [tale.writer(), tale.transaction()];
+    tale.write(writer, 0, { transaction, keys: [{ key: "a", tombstone }] });
+    tale.asks(transaction, end, "ok");
+    tale.since(sinceMs, offset);
+    tale.final([v(writer, 0), MARKER, MARKER], {
+      times: [30, 40, 50],
+      lastStable: 3,
+      hidden: end === "abort" ? [0] : [],
+    });
+    expect(tale.violations).toEqual(isCompacted && isRemovable ? [] : ["found-by-time"]);
+  }
+});
+
 test("a history is written as one line of JSON an entry, with what was known at its time", () => {
   const tale = new Tale();
   const writer = tale.writer();

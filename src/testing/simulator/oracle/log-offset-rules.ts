@@ -1,6 +1,6 @@
 /** Rules for the offsets that brokers report: the start and end of a log, and the offset of a time. */
 import { getOrInsert } from "../map-helpers.js";
-import { counterOf, type FinalLog, FOREIGN, type TimeFound } from "./client-operation-history.js";
+import { counterOf, type FinalLog, FOREIGN, MARKER, type TimeFound } from "./client-operation-history.js";
 import type { Partition } from "./client-operation-types.js";
 import { ReportedEnds } from "./reported-end-offsets.js";
 import { mayBeOutside, type Rule, type RuleContext } from "./rule-interface.js";
@@ -113,13 +113,18 @@ export const foundByTime: Rule = {
      * Each replica compacts its own log, so the leader that responded may have lacked a record that the next leader
      * still has. But compaction removes a value only after a later record with its key, and a tombstone only after any
      * later record. Such a record must have been sent before the response.
+     *
+     * Compaction also removes aborted records and markers. Clients cannot tell when a coordinator wrote a marker, or
+     * whether the marker's transaction has records left.
      */
     function mayBeCompacted(log: FinalLog, at: number, respondedMs: number): boolean {
       if (!allowances.isCompacted(log.partition)) return false;
       const value = log.values[at - log.start] ?? FOREIGN;
+      if (value === MARKER || log.committed?.hidden.has(at) === true) return true;
       const write = observed.write(value);
       const own = write?.keys?.[counterOf(value) % write.writer.perBatch];
       if (own === undefined) return false;
+      if (own.tombstone && log.values[at + 1 - log.start] === MARKER) return true;
       for (const { writes } of observed.writers.values())
         for (const { partition, keys = [], sentMs, offset, places } of writes) {
           if (partition !== log.partition || sentMs >= respondedMs) continue;
