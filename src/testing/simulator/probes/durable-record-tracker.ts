@@ -53,6 +53,18 @@ export class RecordFile<R> {
     );
   }
 
+  /**
+   * Continues parsing where it stopped, for a reader that may now skip the bytes there. Emits no events.
+   * @returns whether it found more records
+   */
+  resume(): boolean {
+    const { length } = this.written;
+    this.#append(this.written, this.content.peek(), () => undefined);
+    if (this.written.length === length) return false;
+    this.#append(this.durable, this.#redone(this.content.peekDurable()), () => undefined);
+    return true;
+  }
+
   wrote(position: number): void {
     if (position < this.#endOf(this.written)) return this.#rewrote(position);
     this.#append(this.written, this.content.peek(), (record) => this.events.added(this, record));

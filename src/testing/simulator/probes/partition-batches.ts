@@ -113,3 +113,17 @@ export class PartitionBatches {
     return low;
   }
 }
+
+/**
+ * Whether `fact` is the batch `known` after compaction. It may have fewer records, and an empty batch may lack its
+ * producer id.
+ */
+export function isLeftOf(fact: BatchFact, known: BatchFact): boolean {
+  return (
+    fact.last === known.last &&
+    (fact.producerId === -1 ||
+      (fact.producerId === known.producerId &&
+        fact.producerEpoch === known.producerEpoch &&
+        fact.sequence === known.sequence))
+  );
+}

@@ -11,7 +11,7 @@ import { DamagedReplicas, explainsLack, isDestroyed, type ReplicaDamage } from "
 import { batchAfterDeletedHole, isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./event-emitter.js";
-import type { BatchFact, PartitionBatches } from "./partition-batches.js";
+import { type BatchFact, isLeftOf, type PartitionBatches } from "./partition-batches.js";
 import {
   type Placed,
   type ReadRecord,
@@ -62,6 +62,8 @@ const EPOCHS_MAX = 65_536;
 export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFileEvents<BatchFact> {
   /** Files written by compaction or by a repair. */
   readonly #swapped = new WeakSet<FileContent>();
+  /** Files whose parsing stopped before their end, possibly at a hole. */
+  readonly #unread = new Set<RecordFile<BatchFact>>();
   /** Batches that no replica had before, and that are about to be added here. */
   readonly #unseen = new Set<BatchFact>();
   readonly #names: {
@@ -155,6 +157,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   /** Called when directory changes may have become durable. */
   namesSynced(): void {
+    this.#readPastDeletedHoles();
     if (!this.#unsettled) return;
     const files = this.#names.durable.read();
     this.#unsettled = files.length !== this.written.length || files.some((file, i) => file !== this.written[i]);
@@ -162,6 +165,14 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     this.durable = files;
     const kept = new Set([...files, ...this.written].map((file) => file.content));
     for (const content of [...this.files.keys()]) if (!kept.has(content)) this.files.delete(content);
+  }
+
+  /** A directory sync may have raised `deletedEnd` past a hole. The batches after it are not new, so emit nothing. */
+  #readPastDeletedHoles(): void {
+    for (const file of [...this.#unread]) {
+      this.#unread.delete(file);
+      if (this.written.includes(file) && file.resume()) this.#tail = this.lastWritten;
+    }
   }
 
   // ---- queries
@@ -292,6 +303,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     if (placed !== null || from >= bytes.length) return placed;
     const expected = before === null ? file.base : before.last + 1;
     const next = batchAfterDeletedHole(bytes, from, expected, this.deletedEnd);
+    if (next === null) this.#unread.add(file);
     return next === null ? null : this.#readAt(bytes, next.at, before, file);
   };
 
@@ -391,20 +403,6 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     this.tracked.set(content, this);
     return file;
   }
-}
-
-/**
- * Whether `fact` is the batch `known` after compaction. It may have fewer records, and an empty batch may lack its
- * producer id.
- */
-function isLeftOf(fact: BatchFact, known: BatchFact): boolean {
-  return (
-    fact.last === known.last &&
-    (fact.producerId === -1 ||
-      (fact.producerId === known.producerId &&
-        fact.producerEpoch === known.producerEpoch &&
-        fact.sequence === known.sequence))
-  );
 }
 
 function endIn(batch: Buffer): BatchFact["end"] {
