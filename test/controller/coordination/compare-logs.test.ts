@@ -116,7 +116,8 @@ function withLeader(): Cluster {
 describe("a comparison", () => {
   test.each<[string, Ends, string]>([
     ["the longer log", { 2: [1, 9], 3: [1, 8] }, "2"],
-    ["the higher epoch", { 2: [1, 9], 3: [2, 8] }, "3"],
+    ["the longer log, even with a lower epoch", { 2: [1, 9], 3: [2, 8] }, "2"],
+    ["the higher epoch of two equally long logs", { 2: [1, 9], 3: [2, 9] }, "3"],
     ["the last in-sync replica if the logs are equal", { 2: [1, 9], 3: [1, 9] }, "3"],
     ["the longer log, even if all its records have expired", { 2: [-1, 9], 3: [1, 8] }, "2"],
     ["no ineligible replica", { 1: [5, 99], 2: [1, 9], 3: [1, 8] }, "2"],

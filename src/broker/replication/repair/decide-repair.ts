@@ -31,6 +31,8 @@ export interface RepairFacts {
   readonly tieredEnd: number;
   /** The first corrupt offset that may be a torn write. An elected replica does not lead until there is none. */
   readonly tornFrom: number | null;
+  /** The ISR and the ELR. */
+  readonly eligible: readonly NodeId[];
   /** The replicas that have all committed records, and whose recovery has discarded nothing. */
   readonly complete: readonly NodeId[];
   /** The ELR members that have not crashed since their logs were last compared. */
@@ -109,7 +111,9 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   if ((acceptsLoss || isUncommitted) && facts.waitedMs >= HANDOVER_AFTER_MS)
     return truncate(!answers.every((answer) => lacks(answer) || answer.is === "silent"));
   if (gap.base < tieredEnd) return { do: "use-bucket", from: gap.base, to: Math.min(gap.next, tieredEnd) };
-  if (answers.every(lacks)) return truncate(false);
+  // An eligible replica that has other batches there may be right, because a flipped bit may have raised our epoch.
+  const differs = (answer: Answer | undefined) => answer?.is === "absent" && answer.isBehind !== true;
+  if (answers.every(lacks)) return truncate(facts.eligible.some((id) => differs(gap.answers.get(id))));
   // A compacted log is only ever copied whole. If the hole is committed, this one is not that copy.
   const isCompacted = answers.some(({ is }) => is === "compacted");
   return isCompacted && answers.every((answer) => isLost(answer) || answer.is === "compacted") ? truncate(true) : WAIT;

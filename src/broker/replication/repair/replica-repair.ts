@@ -252,6 +252,7 @@ export class ReplicaRepair {
     const { tornFrom } = log.repair;
     const hasRole = role.name !== "offline" || (partition.leader === self && tornFrom !== null);
     const gaps = all.filter(({ base }) => base >= log.start && log.repair.intactFrom(base) > base);
+    const eligible = [...partition.isr, ...partition.elr];
     const known = { isr: partition.isr, gaps, tornFrom };
     const nowMs = this.world.clock.nowMs();
     this.#awaitedSinceMs = partition.leader === self && awaitsAnswer(known) ? (this.#awaitedSinceMs ?? nowMs) : null;
@@ -262,7 +263,8 @@ export class ReplicaRepair {
       failure: log.repair.mustRefetch ? "unlocated" : this.#isHarmless() ? null : (this.#failure?.cause ?? null),
       highWatermark,
       tieredEnd: tier?.row.end ?? 0,
-      complete: [...partition.isr, ...partition.elr].filter(isComplete),
+      eligible,
+      complete: eligible.filter(isComplete),
       checkedElr: partition.elr.filter((id) => !isUnchecked(partition, id)),
       caughtUpElr: partition.elr.filter(isCaughtUp),
       isOnlyReplica: partition.replicas.length === 1,

@@ -1,6 +1,7 @@
 /**
  * Elects the leader of a partition whose candidate is unchecked (unchecked-replicas.ts). Every eligible replica had all
- * committed records before the crash, so of two, the higher (last epoch, end offset) has them unless both are damaged.
+ * committed records before the crash, so of two, the longer log has them unless both are damaged. The last epoch only
+ * breaks a tie, because no checksum covers it: a flipped bit could otherwise elect a log that has lost its end.
  * A former eligible replica leads only if it has records after the end of the eligible logs. Any other replica is
  * considered only if all of those have discarded data, and its log contains theirs: a higher epoch alone can lack
  * committed records.
@@ -72,7 +73,7 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   const [ends, formerEnds] = [endsOf(eligible), endsOf(formerlyEligible(p))];
   const bestOf = (own: readonly ReplicaEnd[], former: readonly ReplicaEnd[]) => {
     const ahead = former.filter((one) => own.length > 0 && own.every((other) => continues(p, one, other)));
-    return longestOf(ahead.length > 0 ? ahead : own);
+    return longestOf(ahead.length > 0 ? ahead : own.filter((one) => own.every(({ end }) => one.end >= end)));
   };
   // One other eligible replica is enough, because the rest may be permanently lost. Former ones are known to be
   // damaged, so none of them can stand in for another replica.

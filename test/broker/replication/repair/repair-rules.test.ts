@@ -156,6 +156,14 @@ describe("a range that no replica has supplied", () => {
     ["is not truncated while a replica has batches there", { is: "uncommitted" }, CORRUPT, TORN, wait(true)],
     ["is not truncated while a replica cannot be asked", { is: "outdated" }, CORRUPT, TORN, wait(true)],
     ["repeats an unclean election then", { is: "outdated" }, CORRUPT, { ...UNCLEAN, waitedMs: DUE }, truncate(true)],
+    [
+      "repeats the election if an eligible log differs",
+      ABSENT,
+      BEHIND,
+      { ...TORN, eligible: [SECOND] },
+      truncate(true),
+    ],
+    ["keeps the election if it ends before", BEHIND, ABSENT, { ...TORN, eligible: [SECOND] }, truncate(false)],
     ["repeats the election if a compacted log has it", compacted(true), CORRUPT, TORN, truncate(true)],
     ["is not truncated in a compacted log while a replica is down", compacted(true), SILENT, TORN, wait(true)],
     [
@@ -180,7 +188,14 @@ describe("a range that no replica has supplied", () => {
     ]);
     const gaps = [{ base: 10, next: 20, isMissingOldest, answers }];
     const usual = { self: SELF, leader: SELF, isr: [SELF, SECOND], failure: null, tornFrom: null, highWatermark: 30 };
-    const election = { complete: [], checkedElr: [], caughtUpElr: [], isOnlyReplica: false, acceptsLoss: false };
+    const election = {
+      eligible: [],
+      complete: [],
+      checkedElr: [],
+      caughtUpElr: [],
+      isOnlyReplica: false,
+      acceptsLoss: false,
+    };
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 
@@ -193,6 +208,7 @@ describe("a range that no replica has supplied", () => {
     });
     const facts = { self: SELF, ...FOLLOWER, isr: [SECOND], failure: null, tornFrom: null, highWatermark: 30 };
     const rest = {
+      eligible: [],
       complete: [],
       checkedElr: [],
       caughtUpElr: [],
