@@ -124,6 +124,8 @@ export interface TopicIdPartition {
 
 export interface LeaderMove extends TopicIdPartition {
   readonly successor: NodeId;
+  /** Other replicas are being removed. The successor itself is asked, and objects while it awaits a repair. */
+  readonly isRemoval?: true;
 }
 
 /** Prepares a broker's leaders for a planned change, so that their successors have all acks=1 records. */

@@ -258,8 +258,7 @@ export class BrokerSessions {
         if (broker.fenced) return { kind, outcomes: changes.map(() => ({ ok: false, error: "STALE_BROKER_EPOCH" })) };
         // A leader that resigns has drained already, but it cannot know which change completes a reassignment.
         const isReassigning = ({ topicId, partition, successor }: IsrChange) =>
-          successor === undefined &&
-          (log.newest?.topicById(topicId)?.partition(partition)?.removing.includes(id) ?? false);
+          successor === undefined && (log.newest?.topicById(topicId)?.partition(partition)?.removing.length ?? 0) > 0;
         const decided = await (changes.some(isReassigning)
           ? this.planned.decide(
               (image, isLagging) => decideIsr(image, id, changes, { ...context, isLagging }),

@@ -70,18 +70,20 @@ export class LeadershipDrain implements Drainer {
   }
 
   async drain(...[moves, withinMs, decided]: Parameters<Drainer["drain"]>): Promise<void> {
-    const keys = new Set(moves.map(({ topicId, partition }) => keyOf(topicId, partition)));
+    const transfers = moves.filter(({ isRemoval }) => isRemoval !== true);
+    const keys = new Set(transfers.map(({ topicId, partition }) => keyOf(topicId, partition)));
     this.#moving.add(keys);
     const replicaOf = ({ topicId, partition }: LeaderMove) => this.replicas.get(keyOf(topicId, partition));
-    const isLagging = (move: LeaderMove) => lacks(replicaOf(move), move.successor);
+    const isLagging = (move: LeaderMove) =>
+      move.isRemoval === true ? awaitsRepair(replicaOf(move)) : lacks(replicaOf(move), move.successor);
     // The request can overtake the metadata that makes this broker the leader.
     const pending = await this.#while(
       moves,
       withinMs,
-      (move) => replicaOf(move)?.role.name !== "leader" || isLagging(move),
+      (move) => (move.isRemoval !== true && replicaOf(move)?.role.name !== "leader") || isLagging(move),
     );
     await decided(pending.filter(isLagging));
-    const held = moves.flatMap((move) => replicaOf(move) ?? []);
+    const held = transfers.flatMap((move) => replicaOf(move) ?? []);
     // A replica that is being removed keeps its role for a moment after the metadata has changed.
     await this.#while(held, DRAIN.forMs, (replica) => {
       return replica.role.name === "leader" && this.#partition(replica)?.leader !== replica.role.view.self;
@@ -159,6 +161,11 @@ export class LeadershipDrain implements Drainer {
 
 function lacks(replica: Replica | undefined, successor: NodeId): boolean {
   return replica?.role.name === "leader" && !hasAcknowledged(replica.role.view, successor);
+}
+
+/** A replica that is not open yet may turn out to be corrupt. */
+function awaitsRepair(replica: Replica | undefined): boolean {
+  return replica === undefined || (replica.log.repair.isNeeded && replica.log.repair.isExpected);
 }
 
 function laggingFollowers(replica: Replica): readonly FollowerView[] {

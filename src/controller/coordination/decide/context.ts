@@ -69,6 +69,10 @@ export function laggingMessage(partition: string, successor: NodeId | null | und
   return `leadership of ${partition} did not move, because broker ${successor} may lack records that were acknowledged with acks=1: retry when it has caught up`;
 }
 
+export function removalMessage(partition: string, leader: NodeId | null): string {
+  return `no replica of ${partition} was removed, because broker ${leader} may need it to repair corrupt records, or may lack records that were acknowledged with acks=1: start or unregister the brokers that are down, and retry`;
+}
+
 export function isAlive(image: ClusterImage, id: NodeId): boolean {
   const broker = image.broker(id);
   return broker !== null && !broker.fenced && !broker.stopping;

@@ -10,7 +10,7 @@ import type { MetadataRecord, PartitionChange } from "../../metadata/records.js"
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive, mustKeepLeader, type DecideContext, type Decision } from "./context.js";
 import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
-import { finished } from "./reassign.js";
+import { finished, onlyRemoves } from "./reassign.js";
 import { mayJoin } from "./replica-disk-conditions.js";
 import { withMarks } from "./unchecked-replicas.js";
 
@@ -99,7 +99,8 @@ export function decideIsr(
       rules,
     );
     // The leader then proposes again, or first removes the lagging replica.
-    if (last !== null && last.leader !== from && mustKeepLeader(p, context)) return reject("INELIGIBLE_REPLICA");
+    const isPlanned = last !== null && (last.leader !== from || onlyRemoves(p, last));
+    if (isPlanned && mustKeepLeader(p, context)) return reject("INELIGIBLE_REPLICA");
     records.push(
       last === null
         ? { kind: "partitions-changed", topicId: ask.topicId, rows: [row] }

@@ -14,7 +14,14 @@ import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { checkReplicas, AdminItemError } from "./placement.js";
-import { isAlive, laggingMessage, mustKeepLeader, type DecideContext, type Decision } from "./context.js";
+import {
+  isAlive,
+  laggingMessage,
+  mustKeepLeader,
+  removalMessage,
+  type DecideContext,
+  type Decision,
+} from "./context.js";
 import { elected, same, topicRules, type TopicRules } from "./partition-change.js";
 import { uncheckedAfter } from "./unchecked-replicas.js";
 
@@ -38,8 +45,10 @@ export function decideReassignments(
       seen.add(`${name}/${partition}`);
       if (replicas !== null) checkReplicas(image, replicas);
       const row = begun(image, p, replicas, command.factorMayChange, topicRules(image, name, context));
-      if (row !== null && row.leader !== p.leader && mustKeepLeader(p, context))
-        throw new AdminItemError("REQUEST_TIMED_OUT", laggingMessage(`${name}-${partition}`, row.leader));
+      if (row !== null && (row.leader !== p.leader || onlyRemoves(p, row)) && mustKeepLeader(p, context)) {
+        const explain = onlyRemoves(p, row) ? removalMessage : laggingMessage;
+        throw new AdminItemError("REQUEST_TIMED_OUT", explain(`${name}-${partition}`, row.leader));
+      }
       if (row !== null) records.push({ kind: "partitions-reassigned", topicId: topic.id, rows: [row] });
       return { error: "NONE", message: null, name, partition };
     } catch (error) {
@@ -112,6 +121,15 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   if (members.replicas.filter((id) => p.isr.includes(id)).length < minInSync) return null;
   const next = withMembers(image, p, members, rules);
   return next.leader === null ? null : next;
+}
+
+/**
+ * Whether the change removes an original replica and keeps no added one, which would have fetched and verified the log.
+ * The removed replica may then have the only intact copy of a range (lifecycle/planned-changes.ts).
+ */
+export function onlyRemoves(p: Members, { replicas }: Pick<Members, "replicas">): boolean {
+  const original = without(p.replicas, p.adding);
+  return replicas.length < original.length && replicas.every((id) => original.includes(id));
 }
 
 /** Completes all reassignments that have become ready, for example after a change of min.insync.replicas. */

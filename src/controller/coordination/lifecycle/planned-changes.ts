@@ -6,6 +6,8 @@
  *
  * A leader that does not answer stays too: it may only be paused, and the failure detector replaces it otherwise. One
  * of an older build cannot drain, and is simply replaced.
+ *
+ * Before the replication factor is lowered, the next leader is asked in the same way whether it awaits a repair.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { within } from "../../../platform/world/promise-timeout.js";
@@ -14,7 +16,8 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { REPLICA_REPAIR_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import type { ControllerResponse, DrainRequest, RequestOf } from "../broker-controller-messages.js";
 import type { LeaderMove, TopicIdPartition } from "../broker-facing-interface.js";
-import { isAlive, laggingMessage, type Decision } from "../decide/context.js";
+import { isAlive, laggingMessage, removalMessage, type Decision } from "../decide/context.js";
+import { onlyRemoves } from "../decide/reassign.js";
 import type { DecisionLog, Outcome } from "../metadata-storage-interface.js";
 
 /** A change that nobody waits for holds producers only briefly, because it is tried again. */
@@ -27,6 +30,7 @@ const SESSION_POLL_MS = 50;
 const ROUNDS_MAX = 3;
 
 interface Move extends LeaderMove {
+  /** The broker that is asked. */
   readonly leader: NodeId;
 }
 
@@ -119,9 +123,9 @@ export class PlannedChanges {
     return within(this.world.clock, request.withinMs + ANSWER_MS, answer, request.moves);
   }
 
-  #rejection({ topicId, partition, successor }: Move): Outcome<never> {
+  #rejection({ topicId, partition, successor, isRemoval }: Move): Outcome<never> {
     const name = `${this.log.image.topicById(topicId)?.name}-${partition}`;
-    const message = laggingMessage(name, successor);
+    const message = (isRemoval === true ? removalMessage : laggingMessage)(name, successor);
     return { ok: false, leader: this.log.standing.leader, unknown: true, message };
   }
 }
@@ -130,14 +134,19 @@ const nameOf = ({ topicId, partition }: TopicIdPartition) => `${topicId}/${parti
 const keyOf = (move: Move) => `${nameOf(move)} ${move.leader} ${move.successor}`;
 
 function movesIn(image: ClusterImage, records: readonly MetadataRecord[]): readonly Move[] {
+  const canAnswer = (id: NodeId) => isAlive(image, id) && (image.broker(id)?.features.max ?? 0) >= REPLICA_REPAIR_LEVEL;
   return records.flatMap((record) => {
     if (record.kind !== "partitions-changed" && record.kind !== "partitions-reassigned") return [];
     const { topicId } = record;
-    return record.rows.flatMap(({ index: partition, leader: successor }) => {
-      const leader = image.topicById(topicId)?.partition(partition)?.leader ?? null;
-      if (leader === null || successor === null || successor === leader || !isAlive(image, leader)) return [];
-      const canDrain = (image.broker(leader)?.features.max ?? 0) >= REPLICA_REPAIR_LEVEL;
-      return canDrain ? [{ topicId, partition, leader, successor }] : [];
+    return record.rows.flatMap((row) => {
+      const { index: partition, leader: successor } = row;
+      const p = image.topicById(topicId)?.partition(partition) ?? null;
+      if (p === null || successor === null) return [];
+      const moves: Move[] = [];
+      if (p.leader !== null && p.leader !== successor) moves.push({ topicId, partition, leader: p.leader, successor });
+      if ("removing" in row && onlyRemoves(p, row))
+        moves.push({ topicId, partition, leader: successor, successor, isRemoval: true });
+      return moves.filter(({ leader }) => canAnswer(leader));
     });
   });
 }

@@ -243,6 +243,21 @@ describe("an elected replica with a hole after a power loss", () => {
     expect(await stage.read()).toEqual([0, 1, 2, 3]);
   });
 
+  test("keeps the batches after a hole that only the bucket has", async () => {
+    const stage = await TieredStage.make({ "local.retention.bytes": "1000000" }, [1, 2]);
+    await stage.write(10);
+    await stage.until("segments are uploaded", () => stage.row.end === 8);
+    for (const id of [1, 2]) await suspect(stage, id, "1");
+    await stage.stop();
+    for (const id of [1, 2]) removeSnapshots(stage, id);
+    for (const id of [1, 2]) flip(stage, id, 0, 1);
+    await stage.start();
+    await stage.leads(await stage.until("one is elected", () => stage.leaderOf("t", 0)));
+    await stage.inSync(2);
+    expect(stage.replica().log.start).toBeGreaterThan(1);
+    expect(await stage.read()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  });
+
   test("does not wait for a lost broker if an eligible replica ends before the hole", async () => {
     const stage = await TieredStage.make({ ...UNTIERED, "min.insync.replicas": "2" });
     await stage.write(1);

@@ -3,6 +3,8 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
 import { PartitionLog } from "../../../../src/broker/log/partition-log.js";
 import { RepairSources } from "../../../../src/broker/replication/repair/repair-sources.js";
+import { alterPartitionReassignments } from "../../../../src/client/admin/reassignments.js";
+import { offset } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
@@ -106,7 +108,7 @@ test("a hole that hides a new leader epoch is not filled with a diverged batch t
     return [...batches.slice(0, 6), first];
   });
   await stage.inSync(2);
-  expect(await values()).toEqual(VALUES);
+  expect(await values()).toEqual([...VALUES, "retried"]); // once: the election is repeated, and `b` wins it
 });
 
 test("a hole is not filled by a guess if two replicas have different batches for it", async () => {
@@ -154,4 +156,110 @@ test("a follower with a wrong leader epoch keeps its batches until the leader ha
   verify.mockRestore();
   await stage.inSync(2);
   expect(await values()).toEqual(VALUES);
+});
+
+describe("a flipped bit that raises the leader epoch before a torn batch", () => {
+  const raised = (batch: Buffer | undefined) => {
+    const copy = Buffer.from(batch ?? []);
+    stampBase(copy, 0, { offset: readBatchHeader(copy, 0).baseOffset, epoch: 1 });
+    return copy;
+  };
+  const damaged = (batches: Buffer[]) => batches.with(4, raised(batches[4])).with(5, torn(batches[5]));
+
+  test("does not elect the shorter log", async () => {
+    const [a, b] = await written();
+    await afterPowerLoss([a, b], (id, batches) => (id === a ? damaged(batches) : batches));
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test("does not make the other replica discard the batch of an elected replica's hole", async () => {
+    const [a, b] = await written();
+    await restart(a);
+    await write([a, b], "uncommitted");
+    await afterPowerLoss([a, b], (id, batches) => {
+      diskOf(id).tree.unlink("/data/t-0/leader-epoch-checkpoint");
+      return id === a ? damaged(batches) : batches.slice(0, 6);
+    });
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES);
+  });
+});
+
+test("an elected replica accepts a batch above the high watermark of a source in the ISR", async () => {
+  const [a, b] = await written();
+  await restart(a);
+  await write([a, b], "newest");
+  // An election after a power loss leaves no other replica in the ISR, so the repair is told otherwise.
+  const batches = Reflect.get(RepairSources.prototype, "batches");
+  vi.spyOn(RepairSources.prototype, "batches").mockImplementation(function (this: RepairSources, ...args) {
+    const { partition } = this.parts;
+    Object.assign(this.parts, { partition: { ...partition, isr: partition.replicas } });
+    return batches.apply(this, args);
+  });
+  await afterPowerLoss([a, b], (id, all) => (id === a ? all.with(5, torn(all[5])) : all.slice(0, 6)));
+  await stage.inSync(2);
+  expect(await values()).toEqual([...VALUES, "newest"]);
+});
+
+async function restart(id: number): Promise<void> {
+  await stage.stopNode(id, "clean");
+  await stage.startNode(id);
+  await stage.inSync(2);
+}
+
+describe("lowering the replication factor", () => {
+  const keepOnly = async (id: number) => {
+    const target = { topic: "t", partition: 0, replicas: [id] };
+    return (await stage.run((client) => alterPartitionReassignments(client, [target]))).partitions[0];
+  };
+  const corrupt = (id: number) => {
+    stage.flip(id, { batch: 2, byte: 100, bit: 1 });
+    replicaOn(id)?.log.repair.mark(offset(2));
+  };
+  const REJECTED = { error: "REQUEST_TIMED_OUT", message: expect.stringContaining("repair corrupt records") as string };
+
+  test("is rejected while the leader waits for the replica that is down", async () => {
+    const [a, b] = await written(1);
+    await stage.stopNode(b, "clean");
+    corrupt(a);
+    expect(await keepOnly(a)).toMatchObject(REJECTED);
+    await stage.startNode(b);
+    await keepOnly(a);
+    expect(stage.partition().replicas).toEqual([a]);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test("is accepted once that broker is unregistered", async () => {
+    const [a, b] = await written(1);
+    await stage.stopNode(b, "clean");
+    corrupt(a);
+    await stage.run((client) => unregisterBroker(client, b));
+    await keepOnly(a);
+    expect(stage.partition().replicas).toEqual([a]);
+  });
+
+  test("is rejected while the remaining follower is being repaired from the leader", async () => {
+    const [a, b] = await written(1);
+    const slow = vi.spyOn(RepairSources.prototype, "canImprove").mockResolvedValue(false);
+    corrupt(b);
+    expect(await keepOnly(b)).toMatchObject(REJECTED);
+    expect(stage.partition().replicas).toEqual([a, b]);
+    slow.mockRestore();
+    await stage.until("it is repaired", () => replicaOn(b)?.log.repair.isNeeded === false);
+    await keepOnly(b);
+    expect(stage.partition().replicas).toEqual([b]);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test("completes only after the repair if it was requested without a leader", async () => {
+    const [a, b] = await written(1);
+    for (const id of [b, a]) await stage.stopNode(id, "clean");
+    stage.flip(a, { batch: 2, byte: 100, bit: 1 });
+    await stage.startNode(a);
+    await keepOnly(a);
+    await stage.startNode(b);
+    await stage.until("it is complete", () => stage.partition().replicas.length === 1);
+    expect(await values()).toEqual(VALUES);
+  });
 });
