@@ -397,12 +397,13 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
     return rejected("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
   const full = fullBroker(replica);
   if (full !== null) return rejected("KAFKA_STORAGE_ERROR", diskFullMessage(full));
-  if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
-    return rejected(
-      "NOT_ENOUGH_REPLICAS",
-      `${role.view.isr.length} replicas are in sync, min.insync.replicas is ${role.view.minIsr}`,
-    );
-  return null;
+  if (role.name !== "leader" || role.view.isr.length >= role.view.minIsr) return null;
+  // A follower that lacks a corrupt range cannot fetch past it. Batches after it would never be committed, and would
+  // prevent the handover that ends the outage (decide-repair.ts).
+  const isBlocked = replica.log.repair.ranges.some(({ next }) => next > replica.highWatermark);
+  if (options.acks !== -1 && !isBlocked) return null;
+  const message = `${role.view.isr.length} replicas are in sync, min.insync.replicas is ${role.view.minIsr}`;
+  return rejected("NOT_ENOUGH_REPLICAS", isBlocked ? `${message}, and uncommitted records are corrupt` : message);
 }
 
 /** Adds the cause to a NOT_ENOUGH_REPLICAS message if a follower's disk is full or has failed. */
