@@ -93,6 +93,28 @@ test.each([
   life.kill();
 });
 
+const KINDS_AND_STOPS = (["plain", "compacted"] as const).flatMap((kind) => STOPS.map((stop) => [kind, stop] as const));
+
+test.each(KINDS_AND_STOPS)("a lowered leader epoch does not cost the batch before it: %s, %s", async (kind, stop) => {
+  const model = await modelOf(kind, stop);
+  const failed: string[] = [];
+  for (const [i, lowered] of model.batches.entries()) {
+    const [earlier, before] = [model.batches[i - 2], model.batches[i - 1]];
+    if (earlier === undefined || before === undefined) continue;
+    const epochBit = bitOf(lowered, 15, Math.log2(lowered.leaderEpoch & -lowered.leaderEpoch));
+    // The batch before it is the first of its segment, or follows a corrupt one.
+    const others = earlier.path === lowered.path ? [bitOf(earlier, 100, 0)] : [];
+    // Without a checkpoint, epochs 8, 9, 8, 9 may as well result from a raised second epoch.
+    const previousEpoch = model.batches[i - 2 - others.length]?.leaderEpoch ?? -1;
+    if (stop === "crash" && (lowered.leaderEpoch & (lowered.leaderEpoch - 1)) >= previousEpoch) continue;
+    const { log, life } = await flipped(model, stop, lowered.path, epochBit, ...others);
+    if (others.length > 0) await read(log, earlier.baseOffset);
+    if ((await read(log, before.baseOffset))?.equals(before.content) !== true) failed.push(`batch ${i - 1}`);
+    life.kill();
+  }
+  expect(failed).toEqual([]);
+});
+
 test("the corrupt range of a compacted log begins at the first of two raised base offsets", async () => {
   const model = await modelOf("compacted", "running");
   const [before, first, second] = model.batches as [Batch, Batch, Batch];

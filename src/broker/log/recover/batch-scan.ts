@@ -49,6 +49,8 @@ export interface ScanOptions {
   readonly to: number;
   /** The lowest valid base offset. The scan raises this bound after each batch. */
   readonly minOffset: number;
+  /** The leader epoch of the last intact batch before `from`. Without it, the next batch alone confirms the first. */
+  readonly previousEpoch?: number;
   readonly following?: NextSegment | null;
   /**
    * From this offset on batches have no gaps, which verifies their base offset: the checksum does not cover it.
@@ -91,7 +93,7 @@ export async function scanBatches(
   let windowBytes = 0;
   let position = options.from;
   let minOffset = options.minOffset;
-  let epoch = -1; // the previous batch's leader epoch
+  let epoch = options.previousEpoch ?? -1;
   const hold = async (bytes: number): Promise<boolean> => {
     if (position >= windowAt && position + bytes <= windowAt + windowBytes) return true;
     windowAt = position;
@@ -251,13 +253,9 @@ export const matchesChecksum = (file: DiskFile, position: number, header: Buffer
     readBatchHeader(header),
   );
 
-/** Verifies the leader epoch of a batch that follows corrupt ones. */
-export const hasFittingEpoch = (
-  file: DiskFile,
-  { position, header }: FoundBatch,
-  limits: Pick<ScanOptions, "to" | "following">,
-): Promise<boolean> =>
-  fits(file, position, header, { ...limits, minOffset: 0, epoch: -1, doubts: { offset: false, epoch: true } });
+/** False if the next batch is intact and has a lower leader epoch, so that either epoch may be corrupt. */
+export const hasFittingEpoch = (file: DiskFile, { position, header }: FoundBatch, to: number): Promise<boolean> =>
+  fits(file, position, header, { to, minOffset: 0, epoch: -1, doubts: { offset: false, epoch: true } });
 
 /**
  * Returns the header if [position, to) is a batch with a valid checksum. Fields outside the checksum are unverified.
@@ -277,7 +275,7 @@ export interface FoundBatch {
 
 /**
  * Finds the first intact batch in [from, to) that could follow `minOffset`. Its existence distinguishes corruption from
- * a torn tail.
+ * a torn tail. Its leader epoch is left to the scan that resumes there, which knows the earlier epochs.
  */
 export async function findIntactBatch(
   file: DiskFile,
@@ -296,7 +294,7 @@ export async function findIntactBatch(
         const intact =
           header.lastOffset < (options.following?.base ?? Infinity) &&
           (await isIntactAt(file, { window, windowAt: at, windowBytes: bytes }, position, header));
-        if (intact && (await fits(file, position, header, { ...options, epoch: -1, doubts: BOTH })))
+        if (intact && (await fits(file, position, header, { ...options, epoch: -1, doubts: ONLY_OFFSET })))
           return { position, header };
       }
       at = bytes < wanted ? await nextReadable(file, at + bytes, options.to) : at + bytes - HEADER_BYTES + 1;
@@ -307,7 +305,7 @@ export async function findIntactBatch(
   }
 }
 
-const BOTH = { offset: true, epoch: true } as const;
+const ONLY_OFFSET = { offset: true, epoch: false } as const;
 const MAGIC_AT = 16;
 const ATTRIBUTES_AT = 21;
 

@@ -5,7 +5,7 @@
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import { findIntactBatch } from "./batch-scan.js";
+import { findIntactBatch, hasFittingEpoch } from "./batch-scan.js";
 
 const COMPARED_BATCHES = 4;
 
@@ -34,9 +34,10 @@ export async function isEpochRaised(
       if (found === null) break;
       const epoch = found.header.leaderEpoch;
       if (epoch === leaderEpoch) return false;
+      from = found.position + found.header.bytes;
+      if (!(await hasFittingEpoch(file, found, to))) continue;
       if (epoch >= Math.max(0, previousEpoch) && epoch < leaderEpoch && (compared === 0 || ++lower === 2)) return true;
       if (++compared === COMPARED_BATCHES) return false;
-      from = found.position + found.header.bytes;
     }
   return false;
 }

@@ -170,6 +170,7 @@ export class LogScan {
         from: segment.bytes,
         to: size,
         minOffset: segment.next,
+        previousEpoch: this.#before?.epoch ?? this.log.epochs.epochAt(segment.next - 1),
         compactedTo,
         isEpochRight,
         following,

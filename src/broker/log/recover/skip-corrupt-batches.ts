@@ -1,6 +1,7 @@
 /**
  * Steps over consecutive corrupt batches of a log without offset gaps, and counts their records. The checksum does not
- * cover base offsets, so only this count verifies the base offset of the first intact batch after them.
+ * cover base offsets, so only this count verifies the base offset of the first intact batch after them. Its
+ * leader epoch is left to the scan that resumes there, which knows the earlier epochs.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import {
@@ -14,7 +15,7 @@ import {
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import { hasFittingEpoch, matchesChecksum, type FoundBatch, type NextSegment } from "./batch-scan.js";
+import { matchesChecksum, type FoundBatch, type NextSegment } from "./batch-scan.js";
 import { isPlaceholder } from "./corrupt-range.js";
 
 /** More valid checksums at unexpected offsets mean that the log has gaps after all, as Kafka's compaction leaves. */
@@ -49,8 +50,7 @@ export async function skipCorruptBatches(bad: BadBatch, following: NextSegment |
     const { header, state } = restored;
     if (state === "whole" && position > bad.position) {
       const isInPlace = header.baseOffset === base && header.lastOffset < (following?.base ?? Infinity);
-      const found = { position, header };
-      if (isInPlace && (await hasFittingEpoch(file, found, { to: size, following }))) return { intact: found };
+      if (isInPlace) return { intact: { position, header } };
       if (++misplaced > MISPLACED_MAX) return { last: bad, passedWhole: true };
     }
     last = { ...bad, position, base };
