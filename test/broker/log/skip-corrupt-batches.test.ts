@@ -115,6 +115,39 @@ test.each(KINDS_AND_STOPS)("a lowered leader epoch does not cost the batch befor
   expect(failed).toEqual([]);
 });
 
+test.each(STOPS)("a flipped base offset after destroyed bytes costs only its own batch: %s", async (stop) => {
+  const model = await modelOf("plain", stop);
+  const failed: string[] = [];
+  // Batches 6 to 11 are a sealed segment.
+  const path = model.batches[6]?.path;
+  assert.deepEqual(
+    [5, 11, 12].map((i) => model.batches[i]?.path === path),
+    [false, true, false],
+  );
+  for (const found of [8, 9, 10, 11])
+    for (const changed of [found, found + 1].filter((i) => i <= 11))
+      for (const mask of changed === 11 ? [1, 2, 4, 8, 16, 32] : [1, 2, 3, 4, 7, 8, 16, 32]) {
+        const [first, batch] = [model.batches[found] as Batch, model.batches[changed] as Batch];
+        const disk = model.disk.afterPowerLoss("everything");
+        const at = batch.position + 7;
+        const damage = () =>
+          disk.damage(batch.path, (bytes) =>
+            bytes.fill(0, 0, first.position).fill((bytes[at] ?? 0) ^ mask, at, at + 1),
+          );
+        if (stop !== "running") damage();
+        const { log, life } = await opened(model, disk);
+        if (stop === "running") damage();
+        for (const [i, { baseOffset, content }] of model.batches.entries()) {
+          const bytes = await read(log, baseOffset);
+          const isDamaged = i === changed || (i >= 6 && i < found);
+          if (bytes === null ? !isDamaged : !bytes.equals(content))
+            failed.push(`${found}, ${changed} ^ ${mask}: batch ${i}`);
+        }
+        life.kill();
+      }
+  expect(failed).toEqual([]);
+});
+
 test("the corrupt range of a compacted log begins at the first of two raised base offsets", async () => {
   const model = await modelOf("compacted", "running");
   const [before, first, second] = model.batches as [Batch, Batch, Batch];

@@ -280,7 +280,10 @@ export interface FoundBatch {
 export async function findIntactBatch(
   file: DiskFile,
   buffers: BufferPool,
-  options: Pick<ScanOptions, "from" | "to" | "minOffset" | "following">,
+  options: Pick<ScanOptions, "from" | "to" | "minOffset" | "following"> & {
+    /** Whether the caller verifies the base offset. Otherwise, a batch that overlaps the next ones is skipped. */
+    readonly skipsOffsetCheck?: boolean;
+  },
 ): Promise<FoundBatch | null> {
   const window = buffers.take(Math.min(READ_MAX_BYTES, options.to - options.from));
   try {
@@ -294,6 +297,7 @@ export async function findIntactBatch(
         const intact =
           header.lastOffset < (options.following?.base ?? Infinity) &&
           (await isIntactAt(file, { window, windowAt: at, windowBytes: bytes }, position, header));
+        if (intact && options.skipsOffsetCheck === true) return { position, header };
         if (intact && (await fits(file, position, header, { ...options, epoch: -1, doubts: ONLY_OFFSET })))
           return { position, header };
       }

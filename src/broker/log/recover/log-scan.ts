@@ -137,7 +137,7 @@ export class LogScan {
    */
   async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
     const { buffers, indexes, diskSpace } = this.services;
-    const { from, limit, durable, compactedTo } = this.range;
+    const { from, limit, durable, compactedTo, cacheIsWhole } = this.range;
     const contiguousFrom = Math.max(durable, compactedTo);
     // The topic's settings are unknown at startup, so only the checkpoint reveals a compacted log that lost its mark.
     const { cleanedTo, settings } = this.options;
@@ -186,13 +186,13 @@ export class LogScan {
       const verdict = await classifyBadBatch(
         buffers,
         { file: segment.file, position, base, size },
-        { following, durable, cacheIsWhole: this.range.cacheIsWhole, compactedTo, defersTorn: this.options.defersTorn },
+        { following, durable, cacheIsWhole, compactedTo, gaps, defersTorn: this.options.defersTorn },
       );
       if (verdict.is === "tail" && !verdict.doubtful && !segment.file.hasBadSector) return "tail";
       const next = verdict.is === "tail" ? Infinity : Math.min(verdict.next, limit);
       if (next > (this.options.start ?? 0)) this.#corruptAt ??= base;
       if (verdict.is === "tail") return "doubtful";
-      if (following === null && base >= durable && !this.range.cacheIsWhole) this.#tornFrom ??= base;
+      if (following === null && base >= durable && !cacheIsWhole) this.#tornFrom ??= base;
       const timestampMs = verdict.timestampMs ?? segment.lastAppendMs;
       this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs });
       if (next === limit) return "tail";

@@ -70,7 +70,7 @@ interface Restored {
  * Returns a header with the batch's true length and offset count, or null if they are unknown. The checksum identifies
  * a flipped bit in these fields. If none was flipped, the damage is elsewhere, and the two count fields must agree.
  */
-async function restoreHeader(file: DiskFile, position: number, size: number): Promise<Restored | null> {
+export async function restoreHeader(file: DiskFile, position: number, size: number): Promise<Restored | null> {
   const bytes = Buffer.alloc(HEADER_BYTES);
   if (position + HEADER_BYTES > size || (await file.read(position, bytes)) < HEADER_BYTES) return null;
   const header = readBatchHeader(bytes);

@@ -12,6 +12,8 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
+import type { OffsetGaps } from "../types.js";
+import { confirmBaseOffset } from "./confirm-base-offset.js";
 import { PLACEHOLDER_BYTES } from "./corrupt-range.js";
 import { findIntactBatch, wholeBatchAt, type NextSegment, type FoundBatch } from "./batch-scan.js";
 import { skipCorruptBatches, type BadBatch } from "./skip-corrupt-batches.js";
@@ -27,6 +29,8 @@ export interface Known {
   readonly cacheIsWhole: boolean;
   /** Compaction may have left gaps below this offset. */
   readonly compactedTo: number;
+  /** Defaults to "expected". */
+  readonly gaps?: OffsetGaps;
   readonly defersTorn?: boolean | undefined;
 }
 
@@ -38,12 +42,9 @@ export type Verdict =
    */
   | { readonly is: "damage"; readonly next: number; readonly position: number; readonly timestampMs: number | null };
 
-export async function classifyBadBatch(
-  buffers: BufferPool,
-  bad: BadBatch,
-  { following, durable, cacheIsWhole, compactedTo, defersTorn = false }: Known,
-): Promise<Verdict> {
-  const found = await findBehind(buffers, bad, following, compactedTo);
+export async function classifyBadBatch(buffers: BufferPool, bad: BadBatch, known: Known): Promise<Verdict> {
+  const { following, durable, cacheIsWhole, compactedTo, defersTorn = false } = known;
+  const found = await findBehind(buffers, bad, known);
   const behind = found === "in-doubt" ? null : found;
   const inUse = following?.base ?? (durable > bad.base ? durable : null);
   if (behind !== null && (inUse !== null || cacheIsWhole || defersTorn))
@@ -85,18 +86,18 @@ async function hasItsLength({ file, position, size }: BadBatch): Promise<boolean
  * Finds the first intact batch after the invalid one.
  * @returns "in-doubt" if the only candidates may have a corrupt offset
  */
-async function findBehind(
-  buffers: BufferPool,
-  bad: BadBatch,
-  following: NextSegment | null,
-  compactedTo: number,
-): Promise<FoundBatch | "in-doubt" | null> {
-  if (bad.base < compactedTo) return searchBehind(buffers, bad, following, compactedTo);
+async function findBehind(buffers: BufferPool, bad: BadBatch, known: Known): Promise<FoundBatch | "in-doubt" | null> {
+  const { following, compactedTo, gaps = "expected" } = known;
+  if (bad.base < compactedTo) return searchBehind(buffers, bad, known);
   const skipped = await skipCorruptBatches(bad, following);
   if ("intact" in skipped) return skipped.intact;
-  return (
-    (await searchBehind(buffers, skipped.last, following, compactedTo)) ?? (skipped.passedWhole ? "in-doubt" : null)
-  );
+  for (let { last, passedWhole } = skipped; ; passedWhole = true) {
+    const found = await searchBehind(buffers, last, known);
+    if (found === null || found === "in-doubt") return passedWhole ? "in-doubt" : found;
+    const confirmed = await confirmBaseOffset(found, last, following, gaps);
+    if ("intact" in confirmed) return confirmed.intact;
+    last = { ...last, position: confirmed.doubtedAt };
+  }
 }
 
 /**
@@ -106,14 +107,14 @@ async function findBehind(
 async function searchBehind(
   buffers: BufferPool,
   bad: BadBatch,
-  following: NextSegment | null,
-  compactedTo: number,
+  { following, compactedTo, gaps }: Known,
 ): Promise<FoundBatch | "in-doubt" | null> {
   const header = Buffer.alloc(HEADER_BYTES);
   const size = (await bad.file.read(bad.position, header)) < HEADER_BYTES ? 0 : sizeAt(header);
   const beside = bad.position + size;
+  const limits = { to: bad.size, minOffset: bad.base, following, skipsOffsetCheck: gaps === "corrupt" };
   const search = async (from: number) =>
-    from > bad.size ? null : findIntactBatch(bad.file, buffers, { from, to: bad.size, minOffset: bad.base, following });
+    from > bad.size ? null : findIntactBatch(bad.file, buffers, { ...limits, from });
   const next = size < HEADER_BYTES ? null : await search(beside);
   const first = await search(bad.position + 1);
   if (next?.position !== beside || first === null) return first;

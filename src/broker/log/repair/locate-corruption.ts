@@ -1,7 +1,7 @@
 /** Determines the extent of a segment's corruption. A read only knows where it began. */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { LogState } from "../log-state.js";
-import { mustReachNext } from "../read/segment-end.js";
+import { mustReachNext, offsetGapsIn } from "../read/segment-end.js";
 import { wholeBatchAt } from "../recover/batch-scan.js";
 import type { CorruptRange } from "../recover/corrupt-range.js";
 import { scanIntact } from "../recover/find-first-corrupt-batch.js";
@@ -30,7 +30,8 @@ export async function locateCorruption(
   const { file, written: size } = segment;
   const end = Math.min(segment.next, state.writtenEnd);
   const { compactedTo } = state;
-  const known = { following: { base: end, epoch: -1 }, durable: end, cacheIsWhole: true, compactedTo };
+  const gaps = offsetGapsIn(state);
+  const known = { following: { base: end, epoch: -1 }, durable: end, cacheIsWhole: true, compactedTo, gaps };
   const visit = ({ lastOffset }: BatchHeader) => (check(), lastOffset < end);
   const found: FoundCorruption[] = [];
   for (let at = { position: 0, base: segment.base }; at.position < size || (size === 0 && at.base < end);) {
