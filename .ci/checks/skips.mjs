@@ -47,6 +47,7 @@ const BY_MACHINE = [
 const BY_SYSTEM = [
   { in: "image-settings.test.ts", name: /a folder that cannot be entered/, most: 1, when: !isLinux, why: "the image runs on Linux" },
   { in: "lab/probe.test.ts", name: /known by both of its ports/, most: 1, when: !isLinux, why: "it reads /proc" },
+  { in: "cpu-usage.e2e.test.ts", name: /^a reading has/, most: 1, when: !isLinux, why: "it reads /proc" },
   { in: "host/accepted-sockets.test.ts", name: /^on Linux /, most: 8, when: !isLinux, why: "it uses Linux's system calls" },
   { in: "host/known-first.test.ts", name: /^(a node|a stream|streams) /, most: 5, when: isMac, why: "loopback has only one IPv4 address" },
   { in: "host/network.test.ts", name: /the last descriptors|give way to a client/, most: 2, when: isWindows, why: "sockets do not use file descriptors" },

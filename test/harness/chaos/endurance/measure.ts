@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { deflateSync } from "node:zlib";
 import { command } from "../commands.js";
 import type { ChaosNode } from "../node.js";
+import { type CpuReading, cpuUsage, readCpu } from "./cpu-usage.js";
 import type { Ledger } from "./ledger.js";
 import type { MemoryReading } from "./memory-probe.js";
 import { LONG_LIVED } from "./schedule.js";
@@ -73,8 +74,14 @@ function fixedWorkCpuMs(): number {
   return (user + system) / 1_000;
 }
 
-export async function measure(site: Site, ledger: Ledger): Promise<Sample["values"]> {
-  const values = await retainedMemory(site).catch((): [string, number][] => []);
+export function cpuReading({ cluster }: Site, { counts }: Ledger): CpuReading {
+  const records = [...counts].reduce((sum, [name, count]) => sum + (name.startsWith("acked ") ? count : 0), 0);
+  return readCpu(records, cluster.nodes);
+}
+
+/** @param period the CPU readings of the previous sample and of this one */
+export async function measure(site: Site, ledger: Ledger, period: [CpuReading, CpuReading]): Promise<Sample["values"]> {
+  const values = [...cpuUsage(...period), ...(await retainedMemory(site).catch((): [string, number][] => []))];
   const bucketKib = await command("du", ["-sk", "--exclude=.minio.sys", site.bucket.server.folder]).catch(() => "");
   values.push(["disk bucket", parseInt(bucketKib) / 1_024], ["machine cpu", fixedWorkCpuMs()]);
   const latencies = ledger.takeLatenciesMs().sort((a, b) => a - b);

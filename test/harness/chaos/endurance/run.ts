@@ -11,8 +11,9 @@ import type { Fault, Scene } from "../faults/fault-injector.js";
 import { losePower } from "../faults/power.js";
 import { clock, injectedText, type LiveLine } from "../report.js";
 import { errorsOf } from "../run.js";
+import type { CpuReading } from "./cpu-usage.js";
 import { Ledger } from "./ledger.js";
-import { measure } from "./measure.js";
+import { cpuReading, measure } from "./measure.js";
 import { RegistryClient } from "./registry.js";
 import type { EnduranceResult, HealedFault } from "./report.js";
 import { DISK_REPLACEMENT, ENDURANCE_KINDS, leavesStaleLeader, NODE_IDS } from "./schedule.js";
@@ -63,6 +64,7 @@ export class EnduranceRun {
     () => this.#calmSinceMs === Infinity && leavesStaleLeader(this.#latestKind),
   );
   #runner: FaultRunner | null = null;
+  #cpu: CpuReading | null = null;
   #startMs = performance.now();
   #isLoaded = false;
   /** When the latest fault had healed; Infinity while one is active or healing. */
@@ -166,7 +168,9 @@ export class EnduranceRun {
 
   async #sample(site: Site): Promise<void> {
     const atMs = this.#nowMs();
-    const values = await measure(site, this.#ledger);
+    const cpu = cpuReading(site, this.#ledger);
+    const values = await measure(site, this.#ledger, [this.#cpu ?? cpu, cpu]);
+    this.#cpu = cpu;
     const sample = { atMs: Math.round(atMs), isDisturbed: this.#calmSinceMs > atMs - SAMPLE_EVERY_MS, values };
     this.#samples.push(sample);
     appendFileSync(join(this.options.folder, "samples.ndjson"), `${JSON.stringify(sample)}\n`);

@@ -30,6 +30,11 @@ test.each([
   expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
 });
 
+test("the long-lived node's CPU time is rising if it gains a quarter on the other nodes", () => {
+  expect(rising(run("relative cpu", (minute) => 100 + minute / 6))).toEqual([]);
+  expect(rising(run("relative cpu", (minute) => 100 + minute / 4))).toEqual(["relative cpu"]);
+});
+
 test("growth that begins in the last twenty minutes is a trend", () => {
   expect(rising(run("retained objects", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual([
     "retained objects",

@@ -73,6 +73,10 @@ export const QUANTITIES: readonly Quantity[] = [
     noise: 0,
   },
   { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
+  { name: "cpu", title: "CPU time per acknowledged record, µs", series: [...nodes, "rest"], checked: [], noise: 0 },
+  // Faults move the controller and the leaders, and with them a part of the work.
+  { name: "relative", title: `CPU time of node ${LONG_LIVED}, % of the other nodes' mean`, ...allOf("cpu"), noise: 20 },
+  { name: "idle", title: "Idle CPU time of the machine, %", series: ["cpu"], checked: [], noise: 0 },
   { name: "machine", title: "Speed of the machine: a fixed computation, ms", series: ["cpu"], checked: [], noise: 0 },
   { name: "count", title: "State that expires", ...allOf("groups", "transactions", "producers"), noise: 5 },
   { name: "compacted", title: "Keys and tombstones in the compacted topic", ...allOf("keys"), noise: 2_000 },
