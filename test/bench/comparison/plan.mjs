@@ -18,6 +18,7 @@ export const SCENARIOS = {
     warmsOnce: true,
     about: "the same with SASL_SSL, JSON in zstd and lz4, and TLS and 2 ms RTT between brokers",
   },
+  workloads: { module: "workloads", warmsOnce: true, about: "consuming, small records and tuned batches, when warm" },
   distance: { module: "distance", warmsOnce: true, about: "latency and throughput of one partition at 20 ms RTT" },
   produce: {
     module: "throughput",

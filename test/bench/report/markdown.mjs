@@ -77,20 +77,30 @@ export function coldCases({ rows }) {
     .filter(({ percent }) => percent > WARM_JIT_PERCENT);
 }
 
+/** In this scenario, a case's name begins with the title of its table, followed by a comma. */
+const TITLED = "workloads";
+
 export function markdown(results) {
   const [first, ...others] = systemsOf(results);
-  const head = ["", titleOf(first), ...others.map(titleOf).flatMap((other) => [other, `${titleOf(first)} / ${other}`])];
-  const lines = entriesOf(results).map((entry, i, all) => [
-    `${all[i - 1]?.case === entry.case ? "…" : `${entry.case}:`} ${labelOf(entry)}`,
+  const head = [titleOf(first), ...others.map(titleOf).flatMap((other) => [other, `${titleOf(first)} / ${other}`])];
+  const entries = entriesOf(results).map((entry) => {
+    const [title, name] = results.rows[0].scenario === TITLED ? entry.case.split(", ") : ["", entry.case];
+    return { title, name, entry };
+  });
+  const lineOf = ({ name, entry }, i, all) => [
+    `${all[i - 1]?.name === name ? "…" : `${name}:`} ${labelOf(entry)}`,
     short(entry.values(first)?.median),
     ...others.flatMap((other) => [short(entry.values(other)?.median), ratioText(ratioOf(entry, first, other))]),
-  ]);
+  ];
+  const tables = unique(entries.map(({ title }) => title)).map((title) =>
+    table([[title, ...head], ...entries.filter((one) => one.title === title).map(lineOf)]),
+  );
   const cold = coldCases(results).map(({ name, percent }) => `${name} (${Math.round(percent)} %)`);
   const failures = results.rows.filter((row) => row.failed);
   return [
     results.conditions.quick && `**${NOT_WARM}**`,
     !results.complete && "**The run was interrupted.**",
-    lines.length > 0 && table([head, ...lines]),
+    ...tables,
     conditionsTable(results),
     cold.length > 0 &&
       `**Kafka was not fully warm.** JIT compilation took over ${WARM_JIT_PERCENT} % of its CPU in: ${cold.join("; ")}.`,

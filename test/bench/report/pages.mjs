@@ -13,7 +13,7 @@ export const RESULTS = join(ROOT, "test/bench/results");
 const PAGE = "docs/concepts/performance.md";
 const GUARANTEES = "docs/concepts/guarantees.md";
 /** These scenarios have their own section in the page. All others share the last one. */
-const SECTIONS = ["steady", "production", "failover-kill", "footprint", "start"];
+const SECTIONS = ["steady", "production", "workloads", "failover-kill", "footprint", "start"];
 const PLOTS = { steady: "performance.svg", production: "performance-production.svg" };
 const RATIO_PLOT = "docs/images/performance-ratios.svg";
 /** The panels of the README's plot: title, scenario, prefix of the cases. */

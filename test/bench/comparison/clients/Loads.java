@@ -17,6 +17,7 @@ public final class Loads {
       String[] args = Stream.concat(Arrays.stream(words).skip(1), Arrays.stream(common)).toArray(String[]::new);
       switch (words[0]) {
         case "Produce" -> Produce.main(args);
+        case "Consume" -> Consume.main(args);
         case "Latency" -> Latency.main(args);
         case "Wire" -> Wire.main(args);
         default -> throw new IllegalArgumentException("unknown load " + words[0]);

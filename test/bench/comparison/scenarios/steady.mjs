@@ -3,10 +3,10 @@ import { fixedRate, fullSpeed } from "../load.mjs";
 import { warmRounds } from "../passes.mjs";
 import { withSaslSsl } from "./tls.mjs";
 
-const JAVA_DEFAULTS = { "batch-bytes": 16384, "linger-ms": 5 };
+export const JAVA_DEFAULTS = { "batch-bytes": 16384, "linger-ms": 5 };
 /** Every turn waits for its topic's removal. Kafka also polls at this interval, so other scenarios keep a longer one. */
-const CLUSTER = { deleteDelayMs: 250 };
-const WARM_UP = { minMs: 100_000 };
+export const CLUSTER = { deleteDelayMs: 250 };
+export const WARM_UP = { minMs: 100_000 };
 
 /** @param client additional options of the load clients */
 function casesOf(context, client, prefix = "") {
