@@ -4,7 +4,6 @@
  * deleted. On a full disk, each write waits for space.
  */
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import { assert } from "../../../platform/base/assert.js";
 import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
@@ -14,7 +13,7 @@ import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { scanStart, segmentOf } from "../read/find-batch.js";
 import type { CorruptRange } from "../recover/corrupt-range.js";
 import { scanIntact } from "../recover/find-first-corrupt-batch.js";
-import { rebuildProducers } from "../recover/rebuild-producers-and-transactions.js";
+import { rebuildProducers, type ProducersAt } from "../recover/rebuild-producers-and-transactions.js";
 import { truncatedSegment } from "../recover/reindex-start-position.js";
 import { resumePointAt, saveResumePoint, type ResumePoint } from "../resume-point.js";
 import type { LogStart } from "./log-start.js";
@@ -53,7 +52,10 @@ export class Truncation {
     const point = await this.#cutPoint(to);
     if (typeof point === "number") return this.onCorrupt(point);
     const copiesAgain = this.#mustCopyAgain(to);
-    if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#emptyInPlace() : this.#cut(point));
+    if (to < state.end) {
+      if (copiesAgain || point.end <= state.start) await this.#emptyInPlace();
+      else if (!(await this.#cut(point))) return;
+    }
     state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
     await this.lane.retryWhileFull(() => this.files.saveEpochs(state));
   }
@@ -147,7 +149,8 @@ export class Truncation {
     return true;
   }
 
-  async #cut(point: CutPoint): Promise<void> {
+  /** @returns false if it has found a corrupt batch, and removed nothing */
+  async #cut(point: CutPoint): Promise<boolean> {
     const { to, segment } = point;
     const { indexes, disk } = this.services;
     const quarantined = this.#hasCorruptionFrom(to);
@@ -155,10 +158,13 @@ export class Truncation {
     if (segment.file.isLinked && !segment.file.isMissing)
       await this.lane.retryWhileFull(() => replaceByCopy(this.services, segment.file));
     await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
-    const place = { to, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
+    const place = { end: point.end, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
     const kept = await this.services.searches.later(truncatedSegment(indexes, segment, place));
+    if (typeof kept === "number") {
+      this.onCorrupt(Math.max(kept, this.state.start));
+      return false;
+    }
     // Update the in-memory state without an await, so that no reader sees a partial change.
-    assert(kept.bytes === point.position, "the walk ends where the cut is made");
     indexes.releaseSparse(segment);
     const gone = this.state.truncate(segment, kept);
     this.writer.restart(segment);
@@ -179,18 +185,27 @@ export class Truncation {
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
     await this.lane.retryWhileFull(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
     await this.#rebuildProducers();
+    if (segment.aborted?.isCorrupt === true) this.onCorrupt(this.state.end - 1); // the repair rebuilds the index
+    return true;
   }
 
   async #rebuildProducers(): Promise<void> {
-    const at = {
+    const { corruption } = this.state;
+    const at: ProducersAt = {
       directory: this.files.directory,
       snapshots: this.files.snapshots,
       segments: this.state.segments,
       producerExpirationMs: this.state.settings.producerExpirationMs,
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
+      // A batch may have become corrupt since `#cutPoint`, or precede a snapshot that turns out to be unusable.
+      scan: async (segment, begin, visit, from) => {
+        const stop = await scanIntact(this.state, segment, { ...begin, passesKnown: true }, visit);
+        if (stop.isCorrupt) this.onCorrupt(stop.base);
+        corruption.skipInReplay(stop.isCorrupt ? Math.min(from, stop.base) : from);
+      },
     };
-    this.state.corruption.skipInReplay(at.snapshots.findLast((one) => one <= at.upTo) ?? 0);
+    corruption.skipInReplay(at.snapshots.findLast((one) => one <= at.upTo) ?? 0);
     const producers = await this.lane.retryWhileFull(() => rebuildProducers(this.services, at));
     this.state.replaceProducers(producers);
   }

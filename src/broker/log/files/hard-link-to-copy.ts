@@ -16,8 +16,8 @@ export async function replaceByCopy({ disk, buffers, files }: DirectoryServices,
   const { path } = file;
   const temporary = `${path}.tmp`;
   try {
-    // The log's own handle would return placeholders for corrupt ranges.
-    const linked = disk.open(path, { readOnly: true });
+    // The log's own handle would return placeholders. Unreadable bytes stay corrupt in the copy.
+    const linked = files.existing(path, file.size());
     try {
       const copy = disk.open(temporary, { create: true });
       try {

@@ -14,7 +14,7 @@ import {
 } from "../producers/aborted-transaction-index-format.js";
 import { LogError } from "../types.js";
 import type { PageCache, PageTable } from "./index-page-cache.js";
-import type { Search } from "./sync-or-async-search.js";
+import { unlessCorrupt, type Search } from "./sync-or-async-search.js";
 
 /** The estimated heap size of one decoded entry. */
 const HEAP_BYTES = 128;
@@ -62,10 +62,11 @@ export class AbortedIndex {
     return last === undefined ? 0 : ((this.#blocks.length - 1) * this.cache.pageEntries + last.count) * ENTRY_BYTES;
   }
 
-  /** The content of the `.txnsum` file for the saved entries. */
+  /** The content of the `.txnsum` file for the saved entries. A corrupt index gets a wrong one, for recovery. */
   get checksum(): Buffer {
     const sum = Buffer.alloc(4);
-    sum.writeUInt32BE(this.#blocks.at(-1)?.crc ?? 0);
+    const crc = this.#blocks.at(-1)?.crc ?? 0;
+    sum.writeUInt32BE(this.isCorrupt ? ~crc >>> 0 : crc);
     return sum;
   }
 
@@ -110,15 +111,19 @@ export class AbortedIndex {
     return (unsaved.at(-1)?.lastStable ?? -1) < upTo;
   }
 
-  /** Returns an index of the same file with only the markers below `end`, or `this` if none are excluded. */
+  /**
+   * Returns an index of the same file with only the markers below `end`, or `this` if none are excluded. Corruption is
+   * passed on instead of thrown, because the rebuild may need this truncation to remove corrupt batches first.
+   */
   *below(path: string, end: number): Search<AbortedIndex> {
     if (((this.#unsaved.at(-1) ?? this.#blocks.at(-1))?.lastOffset ?? -1) < end) return this;
     const kept = new AbortedIndex(this.cache);
     const i = this.#firstBlockFrom(end);
     const block = this.#blocks[i];
     kept.#blocks = this.#blocks.slice(0, i);
-    const rest = block === undefined ? this.#unsaved : yield* this.#read(path, i, block);
-    for (const entry of rest) if (entry.lastOffset < end) kept.append(entry);
+    const rest = block === undefined ? this.#unsaved : yield* unlessCorrupt(this.#read(path, i, block));
+    kept.isCorrupt = this.isCorrupt;
+    for (const entry of rest ?? []) if (entry.lastOffset < end) kept.append(entry);
     return kept;
   }
 

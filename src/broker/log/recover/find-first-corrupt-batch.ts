@@ -4,7 +4,7 @@ import type { LogState } from "../log-state.js";
 import { EpochCheck } from "../read/batch-leader-epoch-check.js";
 import { offsetGapsIn, mustReachNext } from "../read/segment-end.js";
 import type { Segment } from "../segment.js";
-import { scanBatches } from "./batch-scan.js";
+import { scanBatches, type Visit } from "./batch-scan.js";
 import { isPlaceholder } from "./corrupt-range.js";
 
 export interface ScanPoint {
@@ -22,7 +22,7 @@ export async function scanIntact(
   log: LogState,
   segment: Segment,
   { position: from, base, passesKnown = false }: ScanPoint & { readonly passesKnown?: boolean },
-  visit: (header: BatchHeader, position: number) => boolean,
+  visit: Visit,
 ): Promise<ScanPoint & { readonly isCorrupt: boolean }> {
   const epochs = new EpochCheck(log);
   const isKnown = (header: BatchHeader) =>
@@ -40,13 +40,14 @@ export async function scanIntact(
     isExempt: isKnown,
     isEpochRight: () => true,
   };
-  const { position, reason } = await scanBatches(segment.file, log.services.buffers, options, (header, where) => {
+  const visitIntact: Visit = (header, where, bytes, begin) => {
     const { baseOffset, lastOffset, leaderEpoch } = header;
     at.isCorrupt = !isKnown(header) && (isPlaceholder(header) || !epochs.accepts(baseOffset, lastOffset, leaderEpoch));
-    if (at.isCorrupt || !visit(header, where)) return false;
+    if (at.isCorrupt || !visit(header, where, bytes, begin)) return false;
     at.base = lastOffset + 1;
     return true;
-  });
+  };
+  const { position, reason } = await scanBatches(segment.file, log.services.buffers, options, visitIntact);
   const isSound = reason === "end" ? !mustBeWhole || at.base >= end : reason === "stopped";
   return { position, base: at.base, isCorrupt: at.isCorrupt || !isSound };
 }

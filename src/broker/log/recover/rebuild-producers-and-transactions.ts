@@ -6,6 +6,7 @@ import { readProducers } from "../producers/producer-snapshot.js";
 import { Producers } from "../producers/producer-state.js";
 import { scanStart } from "../read/find-batch.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
+import type { ScanPoint } from "./find-first-corrupt-batch.js";
 import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { readDerivedFile } from "../files/small-files.js";
@@ -44,6 +45,8 @@ export interface ProducersAt {
   readonly producerExpirationMs: number;
   readonly upTo: number;
   readonly nowMs: number;
+  /** Replaces the default scan, which verifies nothing. `from` is the first offset that the snapshot lacks. */
+  readonly scan?: (segment: Segment, begin: ScanPoint, visit: Visit, from: number) => Promise<void>;
 }
 
 /** The producers at the offset `upTo`, from the newest snapshot below it and the batches since. */
@@ -86,7 +89,7 @@ export async function completeProducers(
 async function replayProducers(services: DirectoryServices, at: ProducersAt, offset: number, producers: Producers) {
   for (const segment of at.segments) {
     if (segment.next <= offset || segment.written === 0) continue;
-    const { position } = await services.searches.later(scanStart({ services }, segment, offset));
+    const start = await services.searches.later(scanStart({ services }, segment, offset));
     if (at.nowMs - segment.lastAppendMs >= at.producerExpirationMs)
       producers.adoptExpiry(Math.max(producers.expiredBelow, Math.min(segment.next, at.upTo)));
     const visit: Visit = (header, _position, bytes, begin) => {
@@ -95,7 +98,7 @@ async function replayProducers(services: DirectoryServices, at: ProducersAt, off
       producers.apply(header, header.control ? readMarker(bytes, begin, header.bytes) : null, at.nowMs, at);
       return true;
     };
-    await scanSegment(segment, services.buffers, visit, position);
+    await (at.scan?.(segment, start, visit, offset) ?? scanSegment(segment, services.buffers, visit, start.position));
   }
 }
 

@@ -47,16 +47,22 @@ export function* indexedPrefix(
   return prefix;
 }
 
-/** The segment as it will be after a truncation to `size` bytes and the offset `to`. */
+/**
+ * The segment as it will be after a truncation to `size` bytes and the offset `end`.
+ * @returns an offset near a corrupt batch header, if the batches do not lead there
+ */
 export function* truncatedSegment(
   indexes: IndexFiles,
   segment: Segment,
-  { to, size, indexIntervalBytes }: { readonly to: number; readonly size: number; readonly indexIntervalBytes: number },
-): Search<Segment> {
-  const rest = yield* indexedPrefix(indexes, segment, { from: to, size, depth: "partial" });
+  { end, size, indexIntervalBytes }: Readonly<Record<"end" | "size" | "indexIntervalBytes", number>>,
+): Search<Segment | number> {
+  const rest = yield* indexedPrefix(indexes, segment, { from: end, size, depth: "partial" });
   const walk = new HeaderWalk(segment.file);
-  for (let more = yield* walk.begin(rest.bytes, size); more; more = yield* walk.next())
+  for (let step = walk.begin(rest.bytes, size); (yield* unlessCorrupt(step)) === true; step = walk.next()) {
+    if (walk.base < rest.next || walk.last < walk.base || walk.last >= end) break;
     rest.accept(walk.header, indexIntervalBytes);
+  }
+  if (rest.bytes !== size || rest.next !== end) return Math.max(segment.base, Math.min(rest.next, end - 1));
   rest.aborted = yield* abortedBelow(segment, rest.next);
   return rest;
 }
