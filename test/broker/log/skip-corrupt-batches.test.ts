@@ -6,7 +6,7 @@ import { skipCorruptBatches } from "../../../src/broker/log/recover/skip-corrupt
 import { classifyBadBatch } from "../../../src/broker/log/recover/torn-tail-or-corruption.js";
 import type { Segment } from "../../../src/broker/log/segment.js";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
-import { FIELD_AT, stampBase } from "../../../src/protocol/records/batch.js";
+import { FIELD_AT, leaderEpochAt, stampBase } from "../../../src/protocol/records/batch.js";
 import { drawsFrom, type Draw } from "../../draws.js";
 import { copy, damageIn, flipped, FOLDER, modelOf, opened, STOPS, type Batch } from "./flipped-logs.js";
 import { MemoryDisk } from "./memory-disk.js";
@@ -104,15 +104,76 @@ test.each(KINDS_AND_STOPS)("a lowered leader epoch does not cost the batch befor
     const epochBit = bitOf(lowered, 15, Math.log2(lowered.leaderEpoch & -lowered.leaderEpoch));
     // The batch before it is the first of its segment, or follows a corrupt one.
     const others = earlier.path === lowered.path ? [bitOf(earlier, 100, 0)] : [];
-    // Without a checkpoint, epochs 8, 9, 8, 9 may as well result from a raised second epoch.
-    const previousEpoch = model.batches[i - 2 - others.length]?.leaderEpoch ?? -1;
-    if (stop === "crash" && (lowered.leaderEpoch & (lowered.leaderEpoch - 1)) >= previousEpoch) continue;
     const { log, life } = await flipped(model, stop, lowered.path, epochBit, ...others);
     if (others.length > 0) await read(log, earlier.baseOffset);
-    if ((await read(log, before.baseOffset))?.equals(before.content) !== true) failed.push(`batch ${i - 1}`);
+    const served = await read(log, before.baseOffset);
+    // Without a checkpoint, epochs 8, 9, 8, 9 may as well result from a raised second epoch, so a repair decides.
+    const bytes = served === null && stop === "crash" ? await log.repair.readDoubted(before.baseOffset) : served;
+    if (bytes === null) failed.push(`batch ${i - 1} is corrupt`);
+    else if (!bytes.equals(before.content)) failed.push(`batch ${i - 1} has epoch ${leaderEpochAt(bytes)}`);
     life.kill();
   }
+  // In a compacted log, nothing confirms the base offset after a corrupt batch, as for batches 1 and 13. And epochs are
+  // not compared across a gap, so batch 12 counts as raised.
+  const limits = ["batch 1 is corrupt", "batch 12 has epoch 8", "batch 13 is corrupt"];
+  expect(failed).toEqual(kind === "compacted" && stop === "crash" ? limits : []);
+});
+
+const withoutEpoch = (batch: Buffer) => Buffer.from(batch).fill(0, FIELD_AT.magic - 4, FIELD_AT.magic);
+
+test.each(KINDS_AND_STOPS)("a flipped leader epoch loses no records: %s, %s", async (kind, stop) => {
+  const model = await modelOf(kind, stop);
+  const failed: string[] = [];
+  for (const [i, damaged] of model.batches.entries())
+    for (const bit of [0, 1, 2, 3, 4]) {
+      const { log, life } = await flipped(model, stop, damaged.path, bitOf(damaged, 15, bit));
+      for (const [k, { baseOffset, content }] of model.batches.entries()) {
+        const bytes = (await read(log, baseOffset)) ?? (await log.repair.readDoubted(baseOffset));
+        if (bytes !== null && withoutEpoch(bytes).equals(withoutEpoch(content))) continue;
+        const isSalvageable = bytes === null && (await log.repair.find()).every(({ isKept }) => isKept);
+        failed.push(`batch ${i}, bit ${bit}: batch ${k} is ${isSalvageable ? "salvageable" : "lost"}`);
+      }
+      life.kill();
+    }
+  // Batch 8 gets the epoch that the checkpoint has for the gap before it, which a wrong base offset would explain too.
+  expect(failed).toEqual(kind === "compacted" && stop !== "crash" ? ["batch 8, bit 0: batch 8 is salvageable"] : []);
+});
+
+test.each(STOPS)("a batch with a flipped base offset is not doubted in a compacted log: %s", async (stop) => {
+  const model = await modelOf("compacted", stop);
+  const failed: string[] = [];
+  for (const [i, damaged] of model.batches.entries())
+    for (const bit of [0, 1, 2, 3, 4, 5]) {
+      const { log, life } = await flipped(model, stop, damaged.path, bitOf(damaged, 7, bit));
+      log.repair.mark(damaged.baseOffset);
+      for (const { base } of (await log.repair.locate()).flatMap(({ ranges }) => ranges)) {
+        const bytes = await log.repair.readDoubted(base);
+        if (bytes !== null && !model.batches.some(({ content }) => content.equals(bytes))) failed.push(`${i}, ${bit}`);
+      }
+      life.kill();
+    }
   expect(failed).toEqual([]);
+});
+
+test("a doubted batch gets the later of two epochs that a flipped bit explains", async () => {
+  const model = await modelOf("plain", "crash");
+  const first = model.batches[4] as Batch; // epochs 1, 4, 4 become 1, 5, 4
+  const { log, life } = await flipped(model, "crash", first.path, bitOf(first, 15, 0));
+  await log.repair.locate();
+  expect(await log.repair.readDoubted(first.baseOffset)).toEqual(first.content);
+  life.kill();
+});
+
+test("a doubted batch is not reported as lost while its segment awaits another scan", async () => {
+  const model = await modelOf("plain", "crash");
+  const doubted = model.batches[1] as Batch;
+  const { log, life } = await flipped(model, "crash", doubted.path, bitOf(doubted, 15, 4));
+  await log.repair.locate();
+  log.repair.mark((model.batches[4] as Batch).baseOffset);
+  await expect(log.repair.readDoubted(doubted.baseOffset)).rejects.toMatchObject({ code: "closed" });
+  await log.repair.locate();
+  expect(await log.repair.readDoubted(doubted.baseOffset)).toEqual(doubted.content);
+  life.kill();
 });
 
 test.each(STOPS)("a flipped base offset after destroyed bytes costs only its own batch: %s", async (stop) => {

@@ -111,7 +111,8 @@ async function endOf(
   const { reason } = await scanBatches(
     file,
     buffers,
-    { from: 0, to: bytes, minOffset: base, checksums: true, isExempt: isUnrepaired },
+    // A repair may have copied a batch whose leader epoch is in doubt. Epochs do not affect the end offset.
+    { from: 0, to: bytes, minOffset: base, checksums: true, isExempt: isUnrepaired, isEpochRight: () => true },
     (header) => {
       end = header.lastOffset + 1;
       return true;

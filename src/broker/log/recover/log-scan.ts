@@ -12,7 +12,7 @@ import type { Producers } from "../producers/producer-state.js";
 import { abortedBelow, indexedPrefix } from "./reindex-start-position.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
+import { findIntactBatch, scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
 import { readMarker } from "../producers/aborted-transaction-index-format.js";
 import { AbortedIndex } from "../read/aborted-index.js";
@@ -71,6 +71,8 @@ export class LogScan {
   #tornFrom: number | null = null;
   /** The last intact batch. */
   #before: NextSegment | null = null;
+  /** The last batch that began an epoch which no checkpoint covers, whether or not it was accepted. */
+  #newest: BatchHeader | null = null;
 
   constructor(
     readonly services: DirectoryServices,
@@ -155,8 +157,14 @@ export class LogScan {
       if (header.baseOffset >= from) this.#take(segment, header, bytes, at);
       return true;
     };
-    const isEpochRight: EpochCheck = (header, next) =>
-      this.#isEpochRight(header, next) ?? this.#mayBeginEpoch(header, next, segment, size);
+    const isEpochRight: EpochCheck = (header, next) => {
+      const mayBegin = () => this.#mayBeginEpoch(header, next, segment, size);
+      return (
+        this.#isEpochRight(header, next) ??
+        this.#mayContinueEpoch(header, segment, size, following)?.then((answer) => answer ?? mayBegin()) ??
+        mayBegin()
+      );
+    };
     // A segment was complete before the next one was created. One that Kafka compacted may end early, but is not empty.
     const lacksItsEnd = (): boolean =>
       following !== null &&
@@ -223,6 +231,7 @@ export class LogScan {
   ): Promise<false | null> | null {
     const { epochs, segments } = this.log;
     if (header.leaderEpoch <= epochs.last || header.leaderEpoch === this.#before?.epoch) return null;
+    this.#newest = header;
     return next().then(async (neighbor) => {
       if (neighbor?.epoch === header.leaderEpoch) return null;
       const later = [
@@ -230,6 +239,29 @@ export class LogScan {
         ...segments.slice(segments.indexOf(segment) + 1).map(({ file, bytes }) => ({ file, from: 0, to: bytes })),
       ];
       return (await isEpochRaised(this.services.buffers, header, epochs.last, later)) ? false : null;
+    });
+  }
+
+  /**
+   * In epochs 8, 9, 8, 9, a flipped bit has raised the second or lowered the third. The second is rejected by then.
+   * This rejects the third too, because a repair would rely on its epoch to choose the second.
+   */
+  #mayContinueEpoch(
+    header: BatchHeader,
+    segment: Segment,
+    size: number,
+    following: NextSegment | null,
+  ): Promise<false | null> | null {
+    const { baseOffset, lastOffset, leaderEpoch } = header;
+    const second = this.#newest;
+    if (second === null || second.lastOffset + 1 !== baseOffset || second.leaderEpoch <= leaderEpoch) return null;
+    const rest = { from: segment.bytes + header.bytes, to: size, minOffset: lastOffset, following };
+    // The fourth must be intact, or this batch would be truncated as part of a torn tail.
+    return findIntactBatch(segment.file, this.services.buffers, rest).then((found) => {
+      const fourth = found === null ? following : { base: found.header.baseOffset, epoch: found.header.leaderEpoch };
+      if (fourth?.base !== lastOffset + 1) return null;
+      const originals = Array.from({ length: 31 }, (_, bit) => leaderEpoch | (1 << bit));
+      return originals.some((epoch) => epoch >= second.leaderEpoch && epoch <= fourth.epoch) ? false : null;
     });
   }
 

@@ -73,6 +73,12 @@ export class CorruptionMarks {
     return this.#located.get(this.segmentAt(offset))?.cuts === this.parts.state.cuts;
   }
 
+  /** The located range at this offset, if it is a batch whose leader epoch alone is in doubt. */
+  doubtedAt(offset: number): FoundCorruption | null {
+    const found = this.isLocated(offset) ? this.#located.get(this.segmentAt(offset))?.found : undefined;
+    return found?.find(({ base, next, isDoubted }) => isDoubted && base <= offset && offset < next) ?? null;
+  }
+
   /** @throws DiskFault "full" */
   async save(): Promise<void> {
     const { services, files, lane, state } = this.parts;

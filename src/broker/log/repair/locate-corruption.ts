@@ -7,11 +7,11 @@ import type { CorruptRange } from "../recover/corrupt-range.js";
 import { scanIntact } from "../recover/find-first-corrupt-batch.js";
 import { classifyBadBatch } from "../recover/torn-tail-or-corruption.js";
 import type { Segment } from "../segment.js";
+import { splitAtDoubted, type Extent } from "./doubted-batches.js";
 
-export interface FoundCorruption extends CorruptRange {
-  /** The byte range [from, to) in the segment file. */
-  readonly from: number;
-  readonly to: number;
+export interface FoundCorruption extends Extent {
+  /** Whether it is a single batch whose leader epoch alone is in doubt. */
+  readonly isDoubted: boolean;
   /** An upper bound for the timestamps of the corrupt records. */
   readonly timestampMs: number;
   /** If the range is a single salvageable batch, its correct base offset. Null if the records are lost. */
@@ -41,11 +41,14 @@ export async function locateCorruption(
     const { next, timestampMs: after } = verdict.is === "damage" ? verdict : { next: end, timestampMs: null };
     const to = verdict.is === "damage" ? Math.min(verdict.position, size) : size;
     const timestampMs = after ?? segment.lastAppendMs;
-    const keptAt = await salvageableAt(state, segment, { base, next, from: position, to });
-    // Records may also be missing after a salvageable last batch.
-    const split = keptAt !== null && next === end && mustReachNext(state, segment) ? keptAt.next : next;
-    found.push({ base, next: split, from: position, to, timestampMs, keptAt: keptAt?.base ?? null });
-    if (split < next) found.push({ base: split, next, from: to, to, timestampMs, keptAt: null });
+    const endsWhole = next === end && mustReachNext(state, segment);
+    for (const part of await splitAtDoubted(state, segment, { base, next, from: position, to }, endsWhole)) {
+      const keptAt = await salvageableAt(state, segment, part);
+      // Records may also be missing after a salvageable last batch.
+      const split = keptAt !== null && part.next === end && endsWhole ? keptAt.next : part.next;
+      found.push({ ...part, next: split, timestampMs, keptAt: keptAt?.base ?? null });
+      if (split < part.next) found.push({ ...part, base: split, from: to, timestampMs, keptAt: null });
+    }
     at = { position: to, base: next };
   }
   check();
@@ -56,7 +59,7 @@ export async function locateCorruption(
 async function salvageableAt(
   { services }: LogState,
   segment: Segment,
-  { base, next, from, to }: Pick<FoundCorruption, "base" | "next" | "from" | "to">,
+  { base, next, from, to }: Extent,
 ): Promise<CorruptRange | null> {
   if (segment.file.hasBadSector) return null;
   const raw = services.files.existing(segment.file.path, to); // the log's handle returns placeholders

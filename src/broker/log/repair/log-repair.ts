@@ -22,6 +22,7 @@ import { LogError } from "../types.js";
 import { CorruptionMarks } from "./corruption-marks.js";
 import type { ProducerHolder } from "./corruption-state.js";
 import { saveDeletedProducers, type ProducerSource } from "./deleted-producers.js";
+import { readDoubted } from "./doubted-batches.js";
 import { findMissingEnds, findMissingFiles } from "./find-missing-files.js";
 import { findRetriedBatch } from "./find-retried-batch.js";
 import type { FoundCorruption } from "./locate-corruption.js";
@@ -131,6 +132,23 @@ export class LogRepair {
   /** Whether the corrupt range at this offset has its full extent. */
   isLocated(at: number): boolean {
     return this.#marks.isLocated(at);
+  }
+
+  /** Whether only the leader epoch of the batch at this corrupt offset is in doubt, or a scan has yet to tell. */
+  mayBeDoubted(at: number): boolean {
+    return !this.isLocated(at) || this.#marks.doubtedAt(at) !== null;
+  }
+
+  /** The batch at this corrupt offset if only its leader epoch is in doubt, with an epoch that fits the log. */
+  async readDoubted(at: number): Promise<Buffer | null> {
+    if (!this.isLocated(at)) throw this.#obsolete(); // null would let the caller discard the batch
+    const { state } = this.parts;
+    const [range, segment] = [this.#marks.doubtedAt(at), this.#marks.segmentAt(at)];
+    if (range === null) return null;
+    const latest = this.mayHideEpoch(range.next) ? state.epochs.epochAt(this.intactFrom(at)) : null;
+    const batch = await this.#obsoleting(segment, () => readDoubted(state, segment, range, latest));
+    if (batch === null) this.#marks.forgetScan(segment);
+    return batch;
   }
 
   /** From now on, the batch at this offset is not served. */

@@ -14,6 +14,7 @@ import { unlessCorrupt } from "../read/sync-or-async-search.js";
 import { quarantine } from "../recover/quarantine.js";
 import { Segment } from "../segment.js";
 import { LogError } from "../types.js";
+import { withoutPlaceholders } from "./doubted-batches.js";
 import type { FoundCorruption } from "./locate-corruption.js";
 
 export class SegmentRewrite {
@@ -76,6 +77,16 @@ export class SegmentRewrite {
       this.#position += batches.length;
     }
     this.#position = range?.to ?? written;
+  }
+
+  /** Copies a batch whose leader epoch is in doubt, so that it stays in doubt. @throws LogError "corrupt-batch" */
+  async copyDoubted({ from, to }: FoundCorruption): Promise<void> {
+    const { parts, segment, lastEpoch } = this;
+    const batch = Buffer.alloc(to - from);
+    await withoutPlaceholders(parts.state, segment, to, (file) => file.read(from, batch));
+    this.#verify(batch);
+    await this.write(batch);
+    this.lastEpoch = lastEpoch;
   }
 
   /** The disk may have altered more batches since the scan. */

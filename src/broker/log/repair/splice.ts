@@ -4,7 +4,7 @@
  *   before   | batch |▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒| batch |
  *   after    | batch | fetched |▒▒▒| fetched | batch |
  */
-import { FIELD_AT, HEADER_BYTES, readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
+import { FIELD_AT, HEADER_BYTES, readBatchHeader, splitBatches, stampBase } from "../../../protocol/records/batch.js";
 import type { EpochStart } from "../leader-epoch-cache.js";
 import { placeholderFor, type CorruptRange } from "../recover/corrupt-range.js";
 import type { Segment } from "../segment.js";
@@ -62,6 +62,12 @@ export class Splice {
       }
       const isFull = await this.#fetch(range);
       if (rewrite.next >= range.next || range.base >= range.next) continue;
+      if (range.isDoubted && rewrite.next > range.base) continue; // the rest is a compaction gap
+      if (!isFull && range.isDoubted && range.next > state.start) {
+        await rewrite.copyDoubted(range); // it may be the last copy
+        this.#unfilled += range.next - range.base;
+        continue;
+      }
       if (!isFull) await this.#fillDeleted(range, range.next);
       // Whole files may be missing after this one, with more records than a segment can hold.
       if (isFull || range.next - old.base > OFFSETS_PER_SEGMENT_MAX) next = rewrite.next;
@@ -93,7 +99,7 @@ export class Splice {
     for await (const batches of this.source(range)) {
       const headers = splitBatches(batches).spans.map(({ position }) => readBatchHeader(batches, position));
       const base = headers[0]?.baseOffset ?? range.base;
-      if (base > Math.max(rewrite.next, range.base)) {
+      if (base > Math.max(rewrite.next, range.base) && !range.isDoubted) {
         await this.#fillDeleted(range, base);
         await this.#leaveCorrupt(range, base);
       }
@@ -105,7 +111,10 @@ export class Splice {
         bytes += header.bytes;
         this.#hasMarkers ||= header.control;
         this.#fetched = { base: this.#fetched?.base ?? header.baseOffset, next: header.lastOffset + 1 };
-        if (header.leaderEpoch !== this.#epochs.at(-1)?.epoch)
+        // A doubted batch may have been given a later epoch than the batches after it had.
+        const epoch = this.#epochs.at(-1)?.epoch ?? -1;
+        if (header.leaderEpoch < epoch) stampBase(batches, bytes - header.bytes, { offset: header.baseOffset, epoch });
+        if (header.leaderEpoch > epoch)
           this.#epochs.push({ epoch: header.leaderEpoch, start: Math.max(header.baseOffset, parts.state.start) });
       }
       this.#fetchedBytes += bytes;

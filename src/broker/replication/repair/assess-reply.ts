@@ -2,7 +2,14 @@
  * Decides whether another replica's batches may replace corrupt ones. They must be the very same batches, although that
  * replica may be out of sync and may have diverged.
  */
-import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../../protocol/records/batch.js";
+import {
+  HEADER_BYTES,
+  isIntact,
+  readBatchHeader,
+  splitBatches,
+  stampBase,
+  type BatchHeader,
+} from "../../../protocol/records/batch.js";
 import type { RepairReply } from "./repair-messages.js";
 
 export interface Wanted {
@@ -23,6 +30,10 @@ export interface Wanted {
   readonly takesUnknownEpoch?: boolean;
   /** Takes batches of the expected epoch that are not known to be committed, for the same reason. */
   readonly takesUncommitted?: boolean;
+  /** Takes a batch whose leader epoch its replica doubts, for the same reason. */
+  readonly takesDoubted?: boolean;
+  /** The checksum of our own batch, if only its leader epoch is in doubt. No other batch may replace it. */
+  readonly crc?: number | undefined;
   /** From our leader epoch cache, which may lack an epoch that began within the range. -1 if unknown. */
   epochAt(offset: number): number;
 }
@@ -31,7 +42,7 @@ export type Answer =
   /** `isCommitted`: the first batch is below that replica's high watermark. */
   | { readonly is: "batches"; readonly batches: Uint8Array; readonly next: number; readonly isCommitted: boolean }
   /** The replica has lost these offsets too, or has deleted them locally. It may have those from `next` on. */
-  | { readonly is: "corrupt"; readonly next: number }
+  | { readonly is: "corrupt"; readonly next: number; readonly hasDoubted?: true }
   | { readonly is: "deleted"; readonly next: number; readonly start: number }
   /** The replica is behind, has diverged, or no longer exists. `isBehind`: its log ends before these offsets. */
   | { readonly is: "absent"; readonly isBehind?: true }
@@ -50,7 +61,25 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (reply === null) return { is: "silent" };
   if (wanted.offset < reply.localStart) return { is: "deleted", next: reply.localStart, start: reply.start };
   if (wanted.offset >= reply.end) return { is: "absent", isBehind: true };
-  if (reply.isCorrupt) return { is: "corrupt", next: reply.next };
+  if (!reply.isCorrupt) return assessBatches(wanted, reply);
+  const corrupt = { is: "corrupt", next: reply.next } as const;
+  if (reply.records === null || reply.records.length < HEADER_BYTES) return corrupt;
+  if (wanted.takesDoubted !== true) return { ...corrupt, hasDoubted: true };
+  const answer = assessBatches(wanted, { ...reply, records: withFittingEpoch(wanted, reply, reply.records) });
+  return answer.is === "absent" ? corrupt : answer;
+}
+
+/** The epoch of a doubted batch is a guess. If the logs are known to be equal, our neighbors correct it. */
+function withFittingEpoch(wanted: Wanted, { anchorEpoch }: RepairReply, doubted: Uint8Array): Uint8Array {
+  const { baseOffset, leaderEpoch } = readBatchHeader(doubted);
+  if (wanted.anchorEpoch !== anchorEpoch || baseOffset < 0) return doubted;
+  const batch = Buffer.from(doubted);
+  const epoch = Math.min(Math.max(leaderEpoch, wanted.epochAt(baseOffset)), anchorEpoch);
+  stampBase(batch, 0, { offset: baseOffset, epoch });
+  return batch;
+}
+
+function assessBatches(wanted: Wanted, reply: RepairReply): Answer {
   const compacted: Answer = { is: "compacted", isIntact: reply.corruptEnd === 0, end: reply.end };
   if (wanted.offset < Math.max(wanted.compactedTo, reply.compactedTo)) return compacted;
   const records = reply.records ?? new Uint8Array(0);
@@ -83,7 +112,7 @@ function fits(wanted: Wanted, previous: BatchHeader | null, header: BatchHeader)
       ? baseOffset >= wanted.floor && baseOffset <= wanted.offset && lastOffset >= wanted.offset
       : baseOffset === previous.lastOffset + 1 && lastOffset >= baseOffset && leaderEpoch >= previous.leaderEpoch;
   const isEpochPossible = leaderEpoch >= wanted.epochAt(baseOffset) && leaderEpoch <= (wanted.anchorEpoch ?? Infinity);
-  return continues && lastOffset < wanted.next && isEpochPossible;
+  return continues && lastOffset < wanted.next && isEpochPossible && header.crc === (wanted.crc ?? header.crc);
 }
 
 /** Two logs with the same leader epoch at an offset are equal up to there, because an epoch has one leader. */

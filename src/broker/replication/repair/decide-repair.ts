@@ -31,6 +31,8 @@ export interface RepairFacts {
   readonly tieredEnd: number;
   /** The first corrupt offset that may be a torn write. An elected replica does not lead until there is none. */
   readonly tornFrom: number | null;
+  /** Whether the batch at `tornFrom` may have a valid checksum, with only its leader epoch in doubt. */
+  readonly isTornDoubted?: boolean;
   /** The ISR and the ELR. */
   readonly eligible: readonly NodeId[];
   /** The replicas that have all committed records, and whose recovery has discarded nothing. */
@@ -98,8 +100,8 @@ function isLost({ is }: Answer): boolean {
 function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   const { acceptsLoss, complete, tieredEnd } = facts;
   const truncate = (resigns: boolean): RepairStep => ({ do: "truncate", to: tornFrom, resigns });
-  if (facts.failure !== null)
-    return facts.isOnlyReplica || acceptsLoss ? truncate(true) : { do: "hand-over", from: tornFrom };
+  const isNowhere = facts.isOnlyReplica && facts.isTornDoubted !== true;
+  if (facts.failure !== null) return isNowhere || acceptsLoss ? truncate(true) : { do: "hand-over", from: tornFrom };
   const gap = facts.gaps.find(({ base }) => base === tornFrom);
   if (gap === undefined) return WAIT;
   const skip = skipDeleted(gap);

@@ -89,9 +89,16 @@ export class RepairSources {
     };
     let floor = isMissingOldest && log.segments[0]?.base === range.base ? 0 : range.base;
     for (let offset = range.base; (offset = Math.max(offset, log.start)) < range.next;) {
-      const wanted = { ...ours, offset, floor };
-      let answers = await this.#askAll(wanted, anchorOffset);
-      if (this.#isLastResort(answers)) answers = await this.#askUnproven(wanted, anchorOffset, answers);
+      const own = await log.repair.readDoubted(offset);
+      const wanted = { ...ours, offset, floor, crc: own === null ? undefined : readBatchHeader(own).crc };
+      let answers = await this.#ask(wanted, anchorOffset);
+      if (own !== null && this.#takesOwn(answers)) {
+        this.used.add(this.parts.self);
+        yield own;
+        return; // a doubted batch is a range of its own
+      }
+      if (this.#isLastResort(answers) && [...answers.values()].some((one) => "hasDoubted" in one))
+        answers = await this.#ask({ ...wanted, takesDoubted: true }, anchorOffset);
       const all = [...answers.values()];
       const supplied = all.find((answer) => answer.is === "batches");
       const base = offset;
@@ -169,6 +176,17 @@ export class RepairSources {
     if (awaited.length > 0) return "awaited";
     this.parts.logger.warn({ topic: log.topic, partition, offset }, "no replica has the missing producer snapshot");
     return "absent";
+  }
+
+  async #ask(wanted: Wanted, anchorOffset: number): Promise<Answers> {
+    const answers = await this.#askAll(wanted, anchorOffset);
+    return this.#isLastResort(answers) ? await this.#askUnproven(wanted, anchorOffset, answers) : answers;
+  }
+
+  /** A compacted replica supplies nothing. A leader can hand over to it, but a torn write would be truncated. */
+  #takesOwn(answers: Answers): boolean {
+    const isTorn = this.replica.log.repair.tornFrom !== null;
+    return this.#isLastResort(new Map([...answers].filter(([, { is }]) => !isTorn || is !== "compacted")));
   }
 
   /** Whether a leader has heard from every replica, and none has supplied batches or could take over. */

@@ -261,6 +261,7 @@ export class ReplicaRepair {
       self,
       leader: isCurrent && hasRole && !this.replica.busy ? partition.leader : null,
       failure: log.repair.mustRefetch ? "unlocated" : this.#isHarmless() ? null : (this.#failure?.cause ?? null),
+      isTornDoubted: tornFrom !== null && log.repair.mayBeDoubted(tornFrom),
       highWatermark,
       tieredEnd: tier?.row.end ?? 0,
       eligible,

@@ -1,4 +1,4 @@
-/** Reads a replica for the repair of another. Every batch is verified, so corruption is never copied. */
+/** Reads a replica for the repair of another. Every checksum is verified, so corrupt records are never copied. */
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { isCrowded } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
@@ -75,5 +75,11 @@ async function read(world: World, replica: Replica, query: RepairQuery): Promise
   }
   // Until the extent is known, the other replica would have to ask for every offset. A range may follow a gap.
   const { base = from, next = from } = log.repair.ranges.find((range) => range.next > from) ?? {};
-  return next > from && log.repair.isLocated(base) ? { isCorrupt: true, next, records: null } : null;
+  if (next <= from || !log.repair.isLocated(base)) return null;
+  try {
+    return { isCorrupt: true, next, records: await log.repair.readDoubted(Math.max(from, base)) };
+  } catch (error) {
+    if (isCrowded(error) || error instanceof LogError) return null;
+    throw error;
+  }
 }

@@ -28,6 +28,6 @@ export const FetchForRepairResponse = response(FETCH_FOR_REPAIR, {
   anchorEpoch: int32(), // the leader epoch at `anchorOffset`; -1 if the log lacks that offset
   isCorrupt: bool(), // the offsets from `offset` to `nextOffset` are corrupt
   nextOffset: int64(), // the offset after the batches that were read
-  records: nullable(records()),
+  records: nullable(records()), // with `isCorrupt`: the batch, if only its leader epoch is in doubt
 });
 export type FetchForRepairResponse = Infer<typeof FetchForRepairResponse>;
