@@ -30,7 +30,7 @@ export interface Wanted {
   readonly takesUnknownEpoch?: boolean;
   /** Takes batches of the expected epoch that are not known to be committed, for the same reason. */
   readonly takesUncommitted?: boolean;
-  /** Takes a batch whose leader epoch its replica doubts, for the same reason. */
+  /** Takes a batch whose leader epoch is in doubt, for the same reason. */
   readonly takesDoubted?: boolean;
   /** The checksum of our own batch, if only its leader epoch is in doubt. No other batch may replace it. */
   readonly crc?: number | undefined;
@@ -45,7 +45,7 @@ export type Answer =
   | { readonly is: "corrupt"; readonly next: number; readonly hasDoubted?: true }
   | { readonly is: "deleted"; readonly next: number; readonly start: number }
   /** The replica is behind, has diverged, or no longer exists. `isBehind`: its log ends before these offsets. */
-  | { readonly is: "absent"; readonly isBehind?: true }
+  | { readonly is: "absent"; readonly isBehind?: true; readonly hasDoubted?: true }
   /**
    * It has the offsets, but one of the logs was compacted there. It may have dropped a tombstone whose older value is
    * still in our log, so only a whole log can be copied.
@@ -61,12 +61,18 @@ export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (reply === null) return { is: "silent" };
   if (wanted.offset < reply.localStart) return { is: "deleted", next: reply.localStart, start: reply.start };
   if (wanted.offset >= reply.end) return { is: "absent", isBehind: true };
-  if (!reply.isCorrupt) return assessBatches(wanted, reply);
-  const corrupt = { is: "corrupt", next: reply.next } as const;
-  if (reply.records === null || reply.records.length < HEADER_BYTES) return corrupt;
-  if (wanted.takesDoubted !== true) return { ...corrupt, hasDoubted: true };
+  const plain: Answer = reply.isCorrupt ? { is: "corrupt", next: reply.next } : assessBatches(wanted, reply);
+  if (reply.records === null || reply.records.length < HEADER_BYTES) return plain;
+  if (plain.is !== "corrupt" && (plain.is !== "absent" || !isOlderInEqualLog(wanted, reply, reply.records)))
+    return plain;
+  if (wanted.takesDoubted !== true) return { ...plain, hasDoubted: true };
   const answer = assessBatches(wanted, { ...reply, records: withFittingEpoch(wanted, reply, reply.records) });
-  return answer.is === "absent" ? corrupt : answer;
+  return answer.is === "absent" ? plain : answer;
+}
+
+/** Then our epoch is in doubt: an earlier repair may have given the batch before this one too late an epoch. */
+function isOlderInEqualLog(wanted: Wanted, { anchorEpoch }: RepairReply, records: Uint8Array): boolean {
+  return wanted.anchorEpoch === anchorEpoch && readBatchHeader(records).leaderEpoch < wanted.epochAt(wanted.offset);
 }
 
 /** The epoch of a doubted batch is a guess. If the logs are known to be equal, our neighbors correct it. */

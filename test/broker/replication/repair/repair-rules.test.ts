@@ -52,6 +52,14 @@ describe("another replica's batches", () => {
     expect(assessReply({ ...WANTED, ...wanted }, { ...REPLY, ...reply })).toMatchObject({ is });
   });
 
+  test("are a last resort if the logs are equal, but we have guessed a later epoch", () => {
+    const reply = { ...REPLY, records: batch(10, 20, 2) };
+    const lastResort = { ...WANTED, takesDoubted: true };
+    expect(assessReply(WANTED, reply)).toEqual({ is: "absent", hasDoubted: true });
+    expect(assessReply(lastResort, reply)).toMatchObject({ is: "batches", batches: batch(10, 20, 3) });
+    expect(assessReply(lastResort, { ...reply, anchorEpoch: 2 })).toEqual({ is: "absent" });
+  });
+
   test("are taken only up to a gap", () => {
     const records = Buffer.concat([batch(10, 12), batch(13, 20)]);
     expect(assessReply(WANTED, { ...REPLY, records })).toMatchObject({
