@@ -89,6 +89,8 @@ for (const system of systems) {
   console.log(`\n${system}, ${memoryMib} MiB per node`);
   const cluster = await Cluster.make(3, resolve(options.dist));
   cluster.nodeOptions = options["node-option"];
+  // The holes of sparse segments are not valid batches, so the scrub would rightly report them as corrupt.
+  cluster.kontikiSettings = { "kontiki.log.scrub.bytes.per.second": 0 };
   const logPrefix = resolve(options.out, system);
   for (const id of cluster.ids) rmSync(`${logPrefix}-${id}.log`, { force: true });
   const results = [];

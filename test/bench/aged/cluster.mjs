@@ -16,6 +16,8 @@ export class Cluster extends Nodes {
   /** Emits "stretch" (ms, whether the node was ready), "logged" (an event's name) and "crash" (a description). */
   events = new EventEmitter();
   client = new Client(this.brokers);
+  /** Further settings of Kontiki's nodes. */
+  kontikiSettings = {};
   #cgroups = [];
   #stopping = new WeakSet();
 
@@ -121,6 +123,7 @@ export class Cluster extends Nodes {
       "ssl.keystore.location": join(this.data, "node.pem"),
       "log.retention.check.interval.ms": this.retentionCheckMs,
       ...(this.isKafka ? {} : { "kontiki.http.listener": `127.0.0.1:${this.httpPorts[id - 1]}` }),
+      ...(this.isKafka ? {} : this.kontikiSettings),
       ...settings,
     });
     if (!this.isKafka) {
