@@ -31,6 +31,8 @@ export interface RelayedReport extends PeerReport {
 
 /** A disk whose fsyncs take less than this is healthy, regardless of how fast other disks are. */
 export const FAST_SYNC_MS = 100;
+/** A disk whose fsyncs take at least this long may be slow, depending on the other disks. */
+export const SUSPECT_SYNC_MS = 2 * FAST_SYNC_MS;
 
 /**
  * Returns the reports to include in a heartbeat response. A healthy cluster needs none.
@@ -54,6 +56,8 @@ export function relayedReports(
 }
 
 function isNotable(report: PeerReport): boolean {
+  // A broker needs the reports before its first slow window ends, or that window has nothing to be compared with.
+  if ((report.current?.syncMs ?? 0) >= SUSPECT_SYNC_MS) return true;
   return (report.syncMs ?? 0) >= FAST_SYNC_MS || needsHeartbeats(report) || report.isLeaving === true;
 }
 

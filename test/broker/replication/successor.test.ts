@@ -186,14 +186,14 @@ test("the controller relays reports only if one is notable, and none while a bro
   expect(relayed(fast, slow, { report: null })).toBeNull();
 });
 
-test("a very slow fsync is relayed before its window ends, and ages while the controller holds it", () => {
+test("a slow fsync is relayed before its window ends, and ages while the controller holds it", () => {
   const relayed = (syncMs: number) =>
     relayedReports(
       [[nodeId(1), { report: { syncMs: 2, current: { syncMs, agoMs: 5 }, unreachable: [] }, reportedMs: 100 }]],
       900,
     );
-  expect(relayed(999)).toEqual([]);
-  expect(relayed(1_000)).toMatchObject([{ current: { syncMs: 1_000, agoMs: 805 } }]);
+  expect(relayed(199)).toEqual([]);
+  expect(relayed(200)).toMatchObject([{ current: { syncMs: 200, agoMs: 805 } }]);
 });
 
 test("a malformed report is rejected", () => {

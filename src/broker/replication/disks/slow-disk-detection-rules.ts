@@ -10,11 +10,15 @@
  * A very slow disk becomes slow without waiting for the windows (`afterSlowRun`), and recovers like any other.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import { FAST_SYNC_MS, type RelayedReport } from "../../../controller/coordination/peer-health-reports.js";
+import {
+  FAST_SYNC_MS,
+  SUSPECT_SYNC_MS,
+  type RelayedReport,
+} from "../../../controller/coordination/peer-health-reports.js";
 import { CURRENT_MS, type SlowRun } from "../../../platform/world/slow-fsync-tracker.js";
 
 export const WINDOW_MS = 5_000;
-const SLOW = { fromMs: 2 * FAST_SYNC_MS, ratio: 8, windows: 5 };
+const SLOW = { fromMs: SUSPECT_SYNC_MS, ratio: 8, windows: 5 };
 const FAST = { ratio: 4, windows: 6, windowsMax: 384 };
 const SLOW_RUN_MS = 4_000;
 /** A disk that becomes slow again within this time may only have looked fast because it had less load. */

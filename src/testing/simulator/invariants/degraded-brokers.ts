@@ -9,7 +9,7 @@ import type { Run } from "../run-types.js";
 import { SingleFaults } from "./failover.js";
 import type { Invariant } from "./invariant.js";
 
-/** To count as slow, an fsync must take eight times as long as on the slowest healthy simulated disk. */
+/** To count as slow, an fsync must take eight times as long as is typical of a healthy simulated disk. */
 const SLOW_DISK = { withinMs: 35_000, fromSyncMs: 700 };
 const UNREACHABLE_WITHIN_MS = 22_000;
 
