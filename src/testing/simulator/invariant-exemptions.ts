@@ -35,6 +35,7 @@ export const EXCUSES = [
   "expired-producer",
   "half-open-connection",
   "unreachable-controller",
+  "stranded-broker",
   "idle-stalled-disk",
   "unchecked-deletion",
   "object-put-back",

@@ -7,6 +7,7 @@ import type { ActiveFaults } from "./faults/active-faults.js";
 import type { FaultListener } from "./faults/fault-plan-executor.js";
 import { bothWays } from "./faults/network-faults.js";
 import type { Run } from "./run-types.js";
+import { reachesZooKeeper } from "./stranded-brokers.js";
 
 const PERMANENT_FAULTS = ["kill", "power-loss", "isolate", "freeze", "disk-stalled"] as const;
 
@@ -49,16 +50,16 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: 
 
 /**
  * Returns the core nodes that can become ready while the other nodes are still running. A controller outside the core
- * keeps its faults, and stays active if they isolate it from only some core nodes. Those nodes cannot become ready
- * until the controller is replaced.
+ * keeps its faults, and stays active if they isolate it from only some core nodes, or leave its ZooKeeper session
+ * alive. Those nodes cannot become ready until the controller is replaced.
  */
-export function coreWithinReach(
-  { cluster, plan: { core }, excuse }: Run,
-  activeFaults: ActiveFaults,
-): readonly number[] {
+export function coreWithinReach(run: Run, activeFaults: ActiveFaults): readonly number[] {
+  const { cluster, excuse } = run;
+  const { core } = run.plan;
   const controller = controllerAmong(cluster);
   if (controller === null || core.includes(controller.id)) return core;
   const reached = core.filter((id) => !activeFaults.isCut(cluster.node(controller.id), cluster.node(id)));
-  if (reached.length > 0 && reached.length < core.length) excuse?.("unreachable-controller", controller.id);
-  return reached.length > 0 ? reached : core;
+  const staysActive = reached.length > 0 || reachesZooKeeper(run, activeFaults, cluster.node(controller.id));
+  if (staysActive && reached.length < core.length) excuse?.("unreachable-controller", controller.id);
+  return staysActive ? reached : core;
 }

@@ -30,6 +30,7 @@ import {
 import { realMs } from "../sim-host/deterministic-event-loop.js";
 import type { Checker } from "./invariants/invariant.js";
 import { coreWithinReach, failOutsideCore } from "./permanent-faults.js";
+import { StrandedBrokers } from "./stranded-brokers.js";
 import { count } from "./map-helpers.js";
 import type { Plan } from "./plan/plan-schema.js";
 import { machineOptions } from "./plan/random-plan.js";
@@ -195,11 +196,13 @@ class Running {
     // If the plan has DNS faults, the core nodes also lose DNS. A starting node may need DNS, but a ready node must
     // not.
     const losesNames = this.plan.faults.some(({ kind }) => kind === NAMES_SILENT);
-    if (losesNames) await this.#untilReady(() => coreWithinReach(this.#run, this.#activeFaults));
+    const unready = () => notReadyReason(this.#cluster, coreWithinReach(this.#run, this.#activeFaults));
+    if (losesNames) await this.#until("core-liveness", phases.coreMs, unready);
     if (this.#isOver()) return;
     const could = partitionsOfCore(this.#cluster, core);
     const soften = failOutsideCore(this.#run, this.#activeFaults, this.#onFault);
-    if (losesNames) await this.#untilReady(() => core);
+    const stranded = new StrandedBrokers(this.#run, this.#activeFaults, this.#onFault);
+    if (losesNames) await this.#untilCore(stranded, () => notReadyReason(this.#cluster, core));
     const restoreDns = this.#activeFaults.silentNames(
       losesNames ? core.map((id) => this.#cluster.node(id).machine.name) : [],
     );
@@ -209,19 +212,23 @@ class Running {
       this.plan.clients.flatMap((client) => (client.kind === "producer" && client.acks === -1 ? [client.topic] : [])),
     );
     const lacks = () =>
-      coreUnhealthyReason(this.#cluster, core, could, this.#run.excuse) ??
+      coreUnhealthyReason(this.#cluster, core, stranded.unaffected(could), this.#run.excuse) ??
       (acknowledged() <= before && takesWrites(this.#cluster, core, written)
         ? "no record was acknowledged with acks=all"
         : null);
-    await this.#until("core-liveness", phases.coreMs, lacks);
+    await this.#untilCore(stranded, lacks);
     await this.#runUntil(this.#sim.nowMs + CORE_DWELL_MS);
     this.#endPhase();
     restoreDns();
     soften();
+    stranded.release();
   }
 
-  #untilReady(ids: () => readonly number[]): Promise<void> {
-    return this.#until("core-liveness", this.plan.phases.coreMs, () => notReadyReason(this.#cluster, ids()));
+  /** Waits for what stranded brokers cannot prevent, then kills them and waits for the rest. */
+  async #untilCore(stranded: StrandedBrokers, lacks: () => string | null): Promise<void> {
+    const { coreMs } = this.plan.phases;
+    do await this.#until("core-liveness", coreMs, () => (stranded.includesController ? null : lacks()));
+    while (!this.#isOver() && stranded.kill());
   }
 
   async #healed(): Promise<void> {

@@ -64,6 +64,11 @@ export class ActiveFaults {
     );
   }
 
+  /** Whether a fault rejects new connections in this direction. */
+  refuses({ machine: from }: Host, { machine: to }: Host): boolean {
+    return [...(this.#links.get(`${from.name}>${to.name}`) ?? [])].some(({ refuses }) => refuses === true);
+  }
+
   freeze({ machine }: Host, what: "process" | "machine" | "suspend"): () => void {
     count(this.#frozen, machine.name);
     if (what === "suspend") machine.suspend();
