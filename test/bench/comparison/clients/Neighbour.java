@@ -22,20 +22,19 @@ import org.apache.kafka.clients.producer.ProducerRecord;
  * <p>Each line of input has the options of one measurement, and is answered by the event "measured".
  */
 public final class Neighbour {
-  /** Default clients retry for two minutes. An operation that takes longer than "timeout-ms" counts as failed. */
+  /** Default clients retry for two minutes. An operation that takes longer than this counts as failed. */
   private static final long TIMEOUT_MS = 10_000;
   private static final long NEW_PRODUCER_INTERVAL_NANOS = 500_000_000;
   private static final int RECORD_BYTES = 1_000;
 
   private final Options options;
   private final Map<String, KafkaProducer<byte[], byte[]>> producerByCodec = new HashMap<>();
-  private volatile Operations records = new Operations(0, 1, TIMEOUT_MS);
+  private volatile Operations records = new Operations(0, 1);
 
   /** Operations that are due at a fixed interval. */
   private static final class Operations {
     final long beginNanos = System.nanoTime();
     final int count;
-    final long timeoutMs;
     private final long intervalNanos;
     private final boolean[] isOver;
     private final Histogram latency = new Histogram();
@@ -43,9 +42,8 @@ public final class Neighbour {
     private long failures;
     private String error = "";
 
-    Operations(long durationMs, long intervalNanos, long timeoutMs) {
+    Operations(long durationMs, long intervalNanos) {
       this.intervalNanos = intervalNanos;
-      this.timeoutMs = timeoutMs;
       open = count = (int) (durationMs * 1_000_000 / intervalNanos);
       isOver = new boolean[count];
     }
@@ -55,7 +53,7 @@ public final class Neighbour {
     }
 
     long deadlineNanos() {
-      return dueNanos(count) + timeoutMs * 1_000_000;
+      return dueNanos(count) + TIMEOUT_MS * 1_000_000;
     }
 
     void awaitDue(int index) {
@@ -67,9 +65,9 @@ public final class Neighbour {
       if (isOver[index]) return;
       isOver[index] = true;
       long nanos = System.nanoTime() - dueNanos(index);
-      if (failure == null && nanos > timeoutMs * 1_000_000) failure = "timed out";
+      if (failure == null && nanos > TIMEOUT_MS * 1_000_000) failure = "timed out";
       if (failure != null && failures++ == 0) error = failure.toString();
-      latency.record(failure == null ? nanos : timeoutMs * 1_000_000);
+      latency.record(failure == null ? nanos : TIMEOUT_MS * 1_000_000);
       if (--open == 0) notifyAll();
     }
 
@@ -103,9 +101,8 @@ public final class Neighbour {
     KafkaProducer<byte[], byte[]> producer = producerByCodec.get(window.text("compression", "none"));
     AtomicLong retries = new AtomicLong(-retriesOf(producer));
     long durationMs = window.number("ms", 0);
-    long timeoutMs = window.number("timeout-ms", TIMEOUT_MS);
-    Operations sent = records = new Operations(durationMs, 1_000_000_000L / window.number("rate", 200), timeoutMs);
-    Operations starts = new Operations(durationMs, NEW_PRODUCER_INTERVAL_NANOS, timeoutMs);
+    Operations sent = records = new Operations(durationMs, 1_000_000_000L / window.number("rate", 200));
+    Operations starts = new Operations(durationMs, NEW_PRODUCER_INTERVAL_NANOS);
     for (int i = 0; i < starts.count; i++) {
       int index = i;
       new Thread(() -> startProducer(window, starts, index, retries)).start();
@@ -140,7 +137,7 @@ public final class Neighbour {
         producer.beginTransaction();
       }
       byte[] value = new byte[(int) window.number("first-bytes", RECORD_BYTES)];
-      producer.send(new ProducerRecord<>(window.text("first-topic"), value)).get(starts.timeoutMs, TimeUnit.MILLISECONDS);
+      producer.send(new ProducerRecord<>(window.text("first-topic"), value)).get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
       if (isTransactional) producer.commitTransaction();
     } catch (Exception thrown) {
       failure = thrown;
