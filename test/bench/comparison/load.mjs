@@ -22,9 +22,10 @@ export async function observe({ nodes, links }, client) {
   return { ...result, roundTripMs };
 }
 
-export const conditionMetrics = ({ jitCpu, nodeCpu, roundTripMs, relayCpu, seconds, sendDelayMs = null }) => [
+export const conditionMetrics = ({ jitCpu, nodeCpu, roundTripMs, relayCpu, seconds, sendDelay }) => [
   [CONDITIONS.jit, "% of the nodes' CPU", jitCpu && (100 * jitCpu) / nodeCpu],
-  [CONDITIONS.sendDelay, "ms", sendDelayMs],
+  [CONDITIONS.sendDelay, "ms", sendDelay?.p50 ?? null],
+  [CONDITIONS.sendStall, "ms", sendDelay?.p99 ?? null],
   [CONDITIONS.roundTrip, "ms", roundTripMs],
   [CONDITIONS.relayCpu, "% of a core", relayCpu && (100 * relayCpu) / seconds],
 ];
@@ -63,9 +64,9 @@ export async function fullSpeed(cluster, options, name = "Produce") {
 export const observeFixedRate = (cluster, options) =>
   cluster.load("Latency", options, async (client) => {
     const result = await observe(cluster, client);
-    const { missing, sendDelayMs } = await client.next();
+    const { missing, sendDelayMs, sendStallMs } = await client.next();
     if (missing > 0) throw new Error(`${missing} acknowledged records did not reach the consumer`);
-    return { ...result, sendDelayMs };
+    return { ...result, sendDelay: { p50: sendDelayMs, p99: sendStallMs } };
   });
 
 export async function fixedRate(cluster, options) {

@@ -14,6 +14,7 @@
 export const CONDITIONS = {
   jit: "JVM compiler threads",
   sendDelay: "p50 of the client's delay in sending",
+  sendStall: "p99 of the client's delay in sending",
   fsync: "fsync of the idle disk",
   roundTrip: "RTT between brokers under load",
   relayCpu: "CPU of the relays",

@@ -52,7 +52,7 @@ public final class Latency {
     reader.join();
     producers.forEach(KafkaProducer::close);
     Events.emit("end", "failed", failed, "error", error, "missing", expected - endToEnd.count(),
-        "sendDelayMs", sendDelay.ms(0.5));
+        "sendDelayMs", sendDelay.ms(0.5), "sendStallMs", sendDelay.ms(0.99));
   }
 
   /** Writes to every partition first: Kafka's followers can take a second to start fetching a new topic. */
