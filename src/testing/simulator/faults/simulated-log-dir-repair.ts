@@ -5,11 +5,13 @@
 import { partitionDirName } from "../../../broker/log/files/file-names.js";
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import { same } from "../../../controller/coordination/decide/partition-change.js";
-import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../find-active-controller.js";
+import { storedSegments } from "../probes/intact-batches.js";
 import type { CorruptionTracker } from "./survivable-corruption-limit.js";
 
 /** The interval between the operator's attempts. */
@@ -66,8 +68,8 @@ export class Operator {
    * The first step of accepting a loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one
    * stays eligible, because its disk could return. Once it has reported the loss, `#acceptLoss` applies.
    *
-   * This requires file damage on another replica. Otherwise the operator would hide a bug that makes intact replicas
-   * ineligible.
+   * This requires file damage on another replica, or a partition without committed records. Otherwise the operator
+   * would hide a bug that makes intact replicas ineligible.
    */
   #giveUpEligibility(node: SimNode, current: Incarnation): void {
     const services = current.broker?.services;
@@ -77,13 +79,30 @@ export class Operator {
     const { damaged } = this.corruption.replicas;
     const wasOtherDamaged = ({ replicas, topicId, index }: PartitionImage) =>
       replicas.some((id) => id !== nodeId && damaged.wasEverDamaged(id, topicId, index));
-    const hasLog = (name: string) => node.logDirs.some((root) => node.machine.disk.tree.find(`${root}/${name}`));
     const lost = [...partitionsOf(coordination.image)]
-      .filter(([p, topic]) => isOnlyEligible(p) && wasOtherDamaged(p) && !hasLog(partitionDirName(topic, p.index)))
+      .filter(([p, topic]) => isOnlyEligible(p) && logsOf(node, topic, p).length === 0)
+      .filter(([p, topic]) => wasOtherDamaged(p) || this.#hasNothingCommitted(coordination.image, topic, p))
       .map(([{ topicId, index }]) => ({ topicId, partition: index }));
     if (lost.length === 0) return;
     this.cluster.sim.say(node.machine.name, () => "the operator gives up the only eligible replicas of the lost disk");
     current.worlds.broker.life.after(0, () => coordination.reportLost(lost));
+  }
+
+  /**
+   * A broker that crashed before it created a new partition's log reports a loss, because a removed log looks the same.
+   * The cluster thus cannot know that the lost disk had no records, but the simulator can: a formerly eligible replica
+   * has all committed records, and a disk is lost only while another replica has them.
+   */
+  #hasNothingCommitted(image: MetadataImage, topic: string, p: PartitionImage): boolean {
+    const isDurable = image.config("topic", topic).get("kontiki.acks.durable") !== "false";
+    const mayHaveLostCache = (id: number) =>
+      !isDurable && this.cluster.sim.effectsAt.has(`${this.cluster.node(id).machine.name} power-lost`);
+    const wasAlwaysEmpty = (id: number) =>
+      !mayHaveLostCache(id) &&
+      logsOf(this.cluster.node(id), topic, p)
+        .flatMap((directory) => storedSegments(directory, "written", null))
+        .every(({ base, content }) => base === 0 && content.size === 0);
+    return formerlyEligible(p).some(wasAlwaysEmpty) || p.replicas.every(wasAlwaysEmpty);
   }
 
   #act(node: SimNode, current: Incarnation, path: string): void {
@@ -105,4 +124,8 @@ export class Operator {
     };
     broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
   }
+}
+
+function logsOf({ logDirs, machine }: SimNode, topic: string, { index }: PartitionImage) {
+  return logDirs.flatMap((root) => machine.disk.tree.find(`${root}/${partitionDirName(topic, index)}`) ?? []);
 }
