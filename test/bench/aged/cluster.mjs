@@ -13,7 +13,7 @@ import { built, checked, Client, MIB, until } from "./client.mjs";
 const { freePorts } = built("platform/host/network/free-ports.js");
 
 export class Cluster extends Nodes {
-  /** Emits "stretch" (ms, whether the node was ready), "logged" (an event's name) and "crash" (a description). */
+  /** Emits "stretch" (ms, whether the node was ready when it began), "logged" (an event's name) and "crash" (a description). */
   events = new EventEmitter();
   client = new Client(this.brokers);
   /** Further settings of Kontiki's nodes. */
@@ -101,16 +101,19 @@ export class Cluster extends Nodes {
   }
 
   #follow(id, child) {
-    let isReady = false;
+    let readyMs = Infinity;
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on("line", (line) => {
         appendFileSync(`${this.logPrefix}-${id}.log`, `${line}\n`);
         const event = /"event":"([^"]+)"/.exec(line)?.[1];
-        isReady ||= event === "node-ready";
+        if (event === "node-ready") readyMs = Date.parse(JSON.parse(line).time);
         if (event !== undefined) this.events.emit("logged", event);
       });
     }
-    createInterface({ input: child.stdio[3] }).on("line", (ms) => this.events.emit("stretch", Number(ms), isReady));
+    createInterface({ input: child.stdio[3] }).on("line", (line) => {
+      const [ms, beganMs] = line.split(" ").map(Number);
+      this.events.emit("stretch", ms, beganMs >= readyMs);
+    });
   }
 
   #command(id, settings) {
