@@ -46,7 +46,7 @@ export class Slices {
   constructor(
     private readonly clock: Pick<Clock, "nowMs" | "yield">,
     private readonly own: (promise: Promise<void>) => void,
-    private readonly stepsMax = SLICE_STEPS,
+    readonly stepsMax = SLICE_STEPS,
   ) {}
 
   /** @param name what an operator would call the work, such as "group expiry" */

@@ -1,10 +1,14 @@
 /** Requests with very many batches let other requests run in between. */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { LogAppender } from "../../../src/broker/log/append/log-appender.js";
+import { LogError } from "../../../src/broker/log/types.js";
+import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { HandCluster } from "./brokers.js";
 
 const OPTIONS = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
 const BATCHES = 5000;
+const { appendAsFollower } = LogAppender.prototype;
 const ref = { topic: "t", partition: 0 };
 const batch = (options?: BatchOptions) => buildBatch([{ key: null, value: null, timestamp: 1 }], options);
 const copied = () => Buffer.concat(Array.from({ length: BATCHES }, (_, baseOffset) => batch({ baseOffset })));
@@ -48,3 +52,35 @@ test("another request is served while many compressed batches are validated", as
   expect(await produceOne()).toBe(0);
   expect((await done).map(({ baseOffset }) => baseOffset)).toEqual(items.map((_, i) => i + 1));
 });
+
+test.each([0, 1, 2])(
+  "a follower appends a response in pieces, and fetches again if piece %i fails",
+  async (failing) => {
+    const cluster = await HandCluster.make([1, 2]);
+    onTestFinished(() => cluster.end());
+    const id = cluster.topic("t", { replicas: [1, 2] });
+    await cluster.until(() => cluster.state(1).role === "leader", "leads");
+    cluster.kill(2);
+    cluster.fence(2);
+    await cluster.until(() => cluster.partition(id).isr.length === 1, "2 is out");
+    await cluster.broker(1).manager.appendCopied({ ref, records: copied() }, 10_000);
+
+    const pieces: { readonly from: number; readonly batches: number }[] = [];
+    const spy = vi.spyOn(LogAppender.prototype, "appendAsFollower");
+    onTestFinished(() => spy.mockRestore());
+    let calls = 0;
+    spy.mockImplementation(function (this: LogAppender, records, options) {
+      if (calls++ === failing) throw new LogError("corrupt-batch", "altered in transit");
+      pieces.push({ from: this.state.end, batches: splitBatches(records).spans.length });
+      return appendAsFollower.call(this, records, options);
+    });
+    await cluster.start(2);
+    await cluster.until(() => cluster.partition(id).isr.length === 2, "2 joins");
+    expect(cluster.state(2).durableEnd).toBe(BATCHES);
+    expect(pieces).toEqual([
+      { from: 0, batches: 2000 },
+      { from: 2000, batches: 2000 },
+      { from: 4000, batches: 1000 },
+    ]);
+  },
+);

@@ -29,6 +29,7 @@ import { DeliveredBytes, PeerTimeouts } from "./adaptive-fetch-size-timeouts.js"
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./partition-fetch-readiness.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
+import { positionOf, splitReply, type ReplyPiece } from "./split-reply.js";
 import { Tail } from "./tail.js";
 import { WriteBacklog } from "./write-backlog.js";
 
@@ -373,13 +374,14 @@ export class Fetcher {
    * @returns the promises that the next fetch awaits
    */
   async #process(reply: FetchReply): Promise<readonly Promise<unknown>[]> {
-    const slice = this.parts.world.slices.task("appending fetched records");
+    const { world } = this.parts;
+    const slice = world.slices.task("appending fetched records");
     const pending: Promise<unknown>[] = [];
-    for (const one of reply.partitions) {
-      if (slice.isOver(1 + (one.records?.length ?? 0) / BYTES_PER_STEP)) await slice.next();
-      const wait = this.#processOne(one);
+    for (const piece of splitReply(reply, world.slices.stepsMax)) {
+      if (slice.isOver(1 + (piece.reply.records?.length ?? 0) / BYTES_PER_STEP)) await slice.next();
+      const wait = this.#processOne(piece);
       if (wait === null) continue;
-      this.parts.world.own(wait, "syncing fetched records");
+      world.own(wait, "syncing fetched records");
       pending.push(wait);
     }
     for (const { key, records } of reply.partitions) {
@@ -389,10 +391,10 @@ export class Fetcher {
     return pending;
   }
 
-  #processOne(reply: PartitionReply): Promise<unknown> | null {
+  #processOne({ reply, continues }: ReplyPiece): Promise<unknown> | null {
     const { key } = reply;
     const one = this.#partitions.get(key);
-    const sent = this.#session.sentPosition(key);
+    const sent = positionOf(continues, this.#session.sentPosition(key));
     if (this.#stopped) return null;
     // The partition may have another leader, or another leader epoch, since the request was sent (KAFKA-13207).
     if (one === undefined) {
@@ -400,13 +402,10 @@ export class Fetcher {
       return null;
     }
     this.#session.mark(one); // listed again if its position has changed
-    if (sent === undefined) return null;
+    if (sent === undefined) return null; // also if an earlier piece was not appended
     const { replica } = one;
-    const isCurrent =
-      !replica.busy &&
-      replica.role.name === "follower" &&
-      replica.role.leader === this.leader &&
-      (replica.epoch === sent.epoch || sent.epoch === UNCOUNTED);
+    const isFollowing = replica.role.name === "follower" && replica.role.leader === this.leader;
+    const isCurrent = isFollowing && !replica.busy && (replica.epoch === sent.epoch || sent.epoch === UNCOUNTED);
     const expected = sent.isUnsynced === true ? replica.log.end : replica.nextFetch?.offset;
     if (!isCurrent || expected !== sent.offset) {
       this.#session.listAgain(key);
