@@ -4,6 +4,7 @@ import { readdirSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { sleep } from "../lib/processes.mjs";
+import { median } from "../report/results.mjs";
 import { checked, MIB, range, sum, until } from "./client.mjs";
 import {
   abandonGroups,
@@ -29,6 +30,7 @@ export function sizeOf(isQuick) {
       stale: { partitions: 3, segments: 1, segmentBytes: MIB, ageDays: 8 },
     },
     retentionCheckMs: pick(30_000, 10_000),
+    laggingMib: pick(100, 5),
     consumers: pick(200, 20),
     groups: { count: pick(20_000, 1000), limitMs: 60_000 },
     producers: { count: pick(1_000_000, 20_000), limitMs: 60_000 },
@@ -148,26 +150,44 @@ export const SITUATIONS = {
   },
   baseline: { run: () => sleep(5000).then(() => ({})) },
   timestamp: {
-    goals: ({ seconds }) => [["lookup, s", seconds, 0.03]],
-    async run({ cluster, logs: { history } }) {
-      const wanted = history.end - 6; // in the last closed segment
-      const offsets = await cluster.client.offsets("history", history.firstMs + wanted);
-      assert(
-        offsets.every((offset) => offset === wanted),
-        "the lookup returned a wrong offset",
-      );
-      return { partitions: offsets.length };
+    goals: ({ facts }) => [["lookup, s", facts.lookupS, 0.03]],
+    async run({ cluster, size, logs: { history } }) {
+      const { segments, segmentBytes } = size.topics.history;
+      const times = [];
+      // Each is near the end of another closed segment, so that its index pages are read from disk.
+      for (const back of range(Math.min(5, segments))) {
+        const wanted = history.end - 6 - back * Math.floor(segmentBytes / BATCH_BYTES);
+        const startMs = performance.now();
+        const offsets = await cluster.client.offsets("history", history.firstMs + wanted);
+        times.push((performance.now() - startMs) / 1000);
+        assert(
+          offsets.every((offset) => offset === wanted),
+          "the lookup returned a wrong offset",
+        );
+      }
+      return { lookupS: median(times), slowestS: Math.max(...times) };
     },
   },
   lagging: {
-    goals: ({ facts, readMib, cpuS }) => [
+    goals: ({ facts, readMib }) => [
       ["bytes read per byte served", readMib / facts.servedMib, 1.1],
-      ["CPU, s", cpuS, 0.2],
+      ["CPU per 120 MiB, s", facts.cpuPer120MibS, 0.2],
     ],
-    async run({ cluster: { client }, logs }) {
+    async run({ cluster, size, logs }) {
+      const timed = async (work) => {
+        const cpuMs = () => sum(cluster.ids.map((id) => cluster.cpuMs(id)));
+        const [cpuBefore, startMs] = [cpuMs(), performance.now()];
+        return { result: await work(), cpuMs: cpuMs() - cpuBefore, ms: performance.now() - startMs };
+      };
       const from = logs.real.end >> 1;
-      const read = (leader) => readRange(client, "real", leader, from, from + 5 * Math.floor(MIB / BATCH_BYTES));
-      return { servedMib: sum(await Promise.all((await client.leaders("real")).map(read))) };
+      const end = from + size.laggingMib * Math.floor(MIB / BATCH_BYTES);
+      const read = (leader) => readRange(cluster.client, "real", leader, from, end);
+      const leaders = await cluster.client.leaders("real");
+      const background = await timed(() => sleep(2000));
+      const reading = await timed(() => Promise.all(leaders.map(read)));
+      const servedMib = sum(reading.result);
+      const addedMs = reading.cpuMs - (background.cpuMs * reading.ms) / background.ms;
+      return { servedMib, cpuPer120MibS: (addedMs / 1000) * (120 / servedMib) };
     },
   },
   active: {
