@@ -29,6 +29,8 @@ import { keyOf, type Replica } from "./replica.js";
 /** Called for each leader epoch. @param leadership null if this broker is no longer the partition's leader */
 export type LeadershipListener = (partition: number, leadership: { readonly epoch: Epoch } | null) => void;
 
+const ASSIGN_STEPS = 50;
+
 export class ReplicaAssignments {
   readonly disks: ReplicaDisks;
   /** Called before a replica's role or ISR changes. */
@@ -182,12 +184,17 @@ export class ReplicaAssignments {
     }
     const topic = coordination.image.topicById(partition.topicId);
     if (topic === null || !this.disks.admits(partition)) return;
-    if (present !== undefined && !present.busy && !lanes.has(key)) return this.#assign(present, partition);
+    const isIdle = present !== undefined && !present.busy && !lanes.has(key);
+    // A failover changes thousands of partitions at once. A leader never waits: it must not outlive its epoch.
+    const slice = this.world.slices.task("applying metadata");
+    if (isIdle && (present.role.name === "leader" || !slice.isOver(ASSIGN_STEPS)))
+      return this.#assign(present, partition);
     const newest = () => {
       const now = coordination.image.topicById(partition.topicId)?.partition(partition.index) ?? null;
       return now?.replicas.includes(nodeId) === true && !this.disks.isOffline(now.topicId, now.index) ? now : null;
     };
     void lanes.run(key, async () => {
+      if (isIdle) await slice.next();
       // Skip a partition that was deleted meanwhile: opening it would wait for a directory that stays in use.
       const replica =
         newest() === null ? null : await this.replicas.open(topic.name, partition, () => newest() !== null);
