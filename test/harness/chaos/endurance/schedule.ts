@@ -4,6 +4,7 @@ import { BUCKET_FAULTS } from "../faults/bucket.js";
 import type { Fault, FaultInjector } from "../faults/fault-injector.js";
 import { SLOW_DISK } from "../faults/syncs.js";
 import { KINDS } from "../schedule.js";
+import { SEGMENT_FAULTS } from "./segment-faults.js";
 
 export const NODE_IDS = [1, 2, 3];
 /** A restart would hide a leak, so this node's process runs from the start until the final power loss. */
@@ -15,7 +16,7 @@ const OTHERS = [
   ...["pause", "stutter", "slow-sync", "slow-disk", "frozen-disk", "full-disk"],
   ...["isolate", "one-way", "packet-loss", "long-packets-lost", "reset", "narrow-link"],
 ];
-const REPEATED = [...RESTARTING, ...OTHERS, ...BUCKET_FAULTS.map(({ name }) => name)];
+const REPEATED = [...RESTARTING, ...OTHERS, ...[...BUCKET_FAULTS, ...SEGMENT_FAULTS].map(({ name }) => name)];
 /** These last for two thirds of the time between faults, so that queues fill. */
 const LONG = ["slow-disk", "bucket-kill", "bucket-pause"];
 const MOST_GAP_MS = 180_000;
@@ -27,7 +28,7 @@ const MOST_STRETCH = 4;
 export const leavesStaleLeader = (kind: string): boolean => OTHERS.includes(kind) && kind !== "full-disk";
 
 export function kindNamed(name: string): FaultInjector {
-  const kind = [...KINDS, ...BUCKET_FAULTS, SLOW_DISK].find((one) => one.name === name);
+  const kind = [...KINDS, ...BUCKET_FAULTS, ...SEGMENT_FAULTS, SLOW_DISK].find((one) => one.name === name);
   if (kind === undefined) throw new Error(`there is no fault ${name}`);
   return kind;
 }

@@ -21,6 +21,7 @@ export const SHORT_PERIODS: Settings = {
   "remote.log.manager.task.interval.ms": "5000",
   "kontiki.remote.log.delete.delay.ms": "60000",
   "log.roll.ms": "60000",
+  "kontiki.log.scrub.interval.ms": "60000",
   "log.cleaner.delete.retention.ms": String(TOMBSTONE_RETENTION_MS),
   "offsets.retention.minutes": "5",
   "offsets.retention.check.interval.ms": "30000",

@@ -1,0 +1,67 @@
+/** Damage to one replica's old records, which the broker must find and repair without an operator. */
+import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { within } from "../commands.js";
+import { type FaultInjector, NoEffect, one } from "../faults/fault-injector.js";
+import type { ChaosNode } from "../node.js";
+
+/** Covers one pass of the scrub over the default amount of old records, and the pauses before it. */
+const REPAIR_MS = 600_000;
+const SECTOR_BYTES = 512;
+
+/** @param share from 0 to below 1 */
+const pick = (names: readonly string[], share: number): string | undefined => names[Math.floor(share * names.length)];
+
+function closedSegment({ dataDirectory }: ChaosNode, partition: number, segment: number): string {
+  const namesIn = (path: string, pattern: RegExp) => readdirSync(path).filter((name) => pattern.test(name));
+  const directory = join(dataDirectory, pick(namesIn(dataDirectory, /^history-\d+$/).sort(), partition) ?? "");
+  const closed = namesIn(directory, /^\d+\.log$/).sort();
+  const name = pick(closed.slice(0, -1), segment);
+  if (name === undefined) throw new NoEffect("the partition has no closed segment");
+  return join(directory, name);
+}
+
+function invertSector(path: string, share: number): void {
+  const content = readFileSync(path);
+  const position = Math.floor((share * content.length) / SECTOR_BYTES) * SECTOR_BYTES;
+  const sector = content.subarray(position, position + SECTOR_BYTES).map((byte) => ~byte);
+  const file = openSync(path, "r+");
+  writeSync(file, sector, 0, sector.length, position);
+  fdatasyncSync(file);
+  closeSync(file);
+}
+
+async function repairsOf(node: ChaosNode): Promise<number> {
+  const metrics = (await (await node.http("/metrics", 5_000))?.text()) ?? "";
+  return Number(/^kontiki_repairs_total\S* (\S+)$/m.exec(metrics)?.[1]);
+}
+
+function segmentFault(name: string, apply: (path: string, share: number) => void): FaultInjector {
+  return {
+    ...{ name, lane: "damage", needs: [], damages: true, forMs: [0, 0], afterMs: 15_000, nodes: one },
+    with: (draws) => ({
+      ...{ partition: draws.fraction(), segment: draws.fraction(), position: draws.fraction() },
+      restarts: draws.below(2) === 0,
+    }),
+    async inject({ cluster, damage }, { nodes: [id = 0], with: { partition, segment, position, restarts } }) {
+      const against = await damage.mayDamage(id);
+      if (against !== null) throw new NoEffect(against);
+      const node = cluster.node(id);
+      const path = closedSegment(node, Number(partition), Number(segment));
+      damage.declare(id);
+      const before = restarts === true ? 0 : await repairsOf(node);
+      if (restarts === true) await node.kill();
+      apply(path, Number(position));
+      if (restarts === true) await node.serve();
+      const file = path.slice(node.dataDirectory.length + 1);
+      const isRepaired = await within(REPAIR_MS, async () => ((await repairsOf(node)) > before ? true : null), 5_000);
+      if (isRepaired === null) throw new Error(`node ${id} has not repaired ${file} in ${REPAIR_MS / 60_000} minutes`);
+      return `${file} was repaired`;
+    },
+  };
+}
+
+export const SEGMENT_FAULTS: readonly FaultInjector[] = [
+  segmentFault("corrupt-segment", invertSector),
+  segmentFault("missing-segment", (path) => rmSync(path)),
+];
