@@ -207,13 +207,21 @@ export class CorruptionTracker {
     this.replicas.checkRepairs();
     for (const id of this.corruptNodes) {
       this.#replaceIfStartFails(id);
-      if (this.lacks(id) !== null) continue;
-      this.#corruptions.delete(id);
-      this.replicas.damaged.lostNonDurableLists.delete(id);
+      if (this.lacks(id) === null) this.#corruptions.delete(id);
     }
+    const { lostNonDurableLists } = this.replicas.damaged;
+    for (const id of lostNonDurableLists)
+      if (!this.isCorrupt(id) && !this.#awaitsElection(id)) lostNonDurableLists.delete(id);
   }
 
   // ---- safety and repair checks
+
+  /** A node that could not report a power loss stays in the ISR, so only an election shows what it has lost. */
+  #awaitsElection(id: number): boolean {
+    const image = controllerAmong(this.cluster)?.image;
+    if (image === undefined) return true;
+    return [...partitionsOf(image)].some(([{ leader, isr }]) => leader === null && isr.includes(id as NodeId));
+  }
 
   #declare(id: number): Corruption {
     let corruption = this.#corruptions.get(id);

@@ -85,7 +85,7 @@ export class InjectedFaults {
     for (const [id, registration] of this.#registered) {
       const { isUp, current, offlineLogDirs } = this.run.cluster.node(id);
       if (!isUp || current !== registration.process || offlineLogDirs.length > 0 || this.run.isCorrupt(id)) continue;
-      if (registration.effects.size === 0) continue;
+      if (registration.effects.size === 0 || this.run.damaged?.lostNonDurableLists.has(id) === true) continue;
       for (const [{ topicId, index, isr }] of partitionsOf(this.probes.metadata.image))
         if (isr.some((one) => one === id)) this.#settled.set(`${id}/${topicId}/${index}`, registration);
     }
