@@ -249,18 +249,20 @@ export const SITUATIONS = {
     },
   },
   replacement: {
-    stops: 1,
+    stops: 2,
     async run(run) {
       await deleteTopics(run, ["active", "history"]); // holes cannot be replicated
       const root = run.cluster.logDirectory(3);
       const facts = await restart(run.cluster, 3, "SIGKILL", () => rm(root, { recursive: true }));
       await verifyState(run);
-      const files = directoriesOf(root, "real").flatMap((one) => readdirSync(one).map((name) => join(one, name)));
-      const bytes = sum(files.filter((file) => file.endsWith(".log")).map((file) => statSync(file).size));
-      assert(
-        bytes >= run.size.topics.real.partitions * run.logs.real.end * BATCH_BYTES,
-        "the new broker lacks records",
-      );
+      // A running broker may have the newest batches only in its journal.
+      let bytes = 0;
+      await restart(run.cluster, 3, "SIGTERM", () => {
+        const files = directoriesOf(root, "real").flatMap((one) => readdirSync(one).map((name) => join(one, name)));
+        bytes = sum(files.filter((file) => file.endsWith(".log")).map((file) => statSync(file).size));
+      });
+      const expected = run.size.topics.real.partitions * run.logs.real.end * BATCH_BYTES;
+      assert(bytes === expected, `the new broker has ${bytes} bytes of records instead of ${expected}`);
       return { ...facts, copiedMib: bytes / MIB };
     },
   },
