@@ -124,12 +124,11 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
 }
 
 /**
- * Whether the change removes an original replica and keeps no added one, which would have fetched and verified the log.
- * The removed replica may then have the only intact copy of a range (lifecycle/planned-changes.ts).
+ * Whether the change removes a replica and keeps no added one that is in sync, which would have verified the log. The
+ * removed replica may then have the only intact copy of a range (lifecycle/planned-changes.ts).
  */
-export function onlyRemoves(p: Members, { replicas }: Pick<Members, "replicas">): boolean {
-  const original = without(p.replicas, p.adding);
-  return replicas.length < original.length && replicas.every((id) => original.includes(id));
+export function onlyRemoves(p: Members, { replicas, isr }: Pick<PartitionImage, "replicas" | "isr">): boolean {
+  return without(p.replicas, replicas).length > 0 && !p.adding.some((id) => isr.includes(id));
 }
 
 /** Completes all reassignments that have become ready, for example after a change of min.insync.replicas. */

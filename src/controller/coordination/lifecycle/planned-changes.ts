@@ -7,7 +7,7 @@
  * A leader that does not answer stays too: it may only be paused, and the failure detector replaces it otherwise. One
  * of an older build cannot drain, and is simply replaced.
  *
- * Before the replication factor is lowered, the next leader is asked in the same way whether it awaits a repair.
+ * Before a replica is removed without a replacement, the next leader is asked in the same way if it awaits a repair.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { within } from "../../../platform/world/promise-timeout.js";

@@ -208,7 +208,7 @@ async function restart(id: number): Promise<void> {
   await stage.inSync(2);
 }
 
-describe("lowering the replication factor", () => {
+describe("removing a replica", () => {
   const keepOnly = async (id: number) => {
     const target = { topic: "t", partition: 0, replicas: [id] };
     return (await stage.run((client) => alterPartitionReassignments(client, [target]))).partitions[0];
@@ -249,6 +249,32 @@ describe("lowering the replication factor", () => {
     await stage.until("it is repaired", () => replicaOn(b)?.log.repair.isNeeded === false);
     await keepOnly(b);
     expect(stage.partition().replicas).toEqual([b]);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test.each([
+    ["cancels", () => null],
+    ["replaces", (ids: readonly number[]) => ids],
+  ])("is rejected if it %s a reassignment whose added replica may have the last copy", async (_, targetOf) => {
+    stage = await DamagedCluster.make(5);
+    const [a = 0] = await stage.create(1, [["min.insync.replicas", "1"]]);
+    await write([a], ...VALUES);
+    const [b = 0, absent = 0, other = 0] = [1, 2, 3, 4, 5].filter((id) => id !== a && id !== stage.entry);
+    const reassign = async (replicas: readonly number[] | null) => {
+      const target = { topic: "t", partition: 0, replicas };
+      return (await stage.run((client) => alterPartitionReassignments(client, [target]))).partitions[0];
+    };
+    await stage.stopNode(absent, "clean");
+    await reassign([a, b, absent]);
+    await stage.inSync(2);
+    await stage.stopNode(b, "clean");
+    await stage.until("it has left the ISR", () => stage.partition().isr.length === 1);
+    corrupt(a);
+    expect(await reassign(targetOf([a, other]))).toMatchObject(REJECTED);
+    await stage.startNode(b);
+    await stage.until("it is repaired", () => replicaOn(a)?.log.repair.isNeeded === false);
+    await reassign(targetOf([a, other]));
+    await stage.until("it is removed", () => !stage.partition().replicas.some((id) => id === b));
     expect(await values()).toEqual(VALUES);
   });
 
