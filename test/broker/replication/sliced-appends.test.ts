@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LogAppender } from "../../../src/broker/log/append/log-appender.js";
 import { LogError } from "../../../src/broker/log/types.js";
+import { Slices } from "../../../src/platform/world/time-slices.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
 import { HandCluster } from "./brokers.js";
@@ -9,6 +10,7 @@ import { HandCluster } from "./brokers.js";
 const OPTIONS = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
 const BATCHES = 5000;
 const { appendAsFollower } = LogAppender.prototype;
+const { task: makeTask } = Slices.prototype;
 const ref = { topic: "t", partition: 0 };
 const batch = (options?: BatchOptions) => buildBatch([{ key: null, value: null, timestamp: 1 }], options);
 const copied = () => Buffer.concat(Array.from({ length: BATCHES }, (_, baseOffset) => batch({ baseOffset })));
@@ -53,18 +55,22 @@ test("another request is served while many compressed batches are validated", as
   expect((await done).map(({ baseOffset }) => baseOffset)).toEqual(items.map((_, i) => i + 1));
 });
 
+async function withStoppedFollower() {
+  const cluster = await HandCluster.make([1, 2]);
+  onTestFinished(() => cluster.end());
+  const id = cluster.topic("t", { replicas: [1, 2] });
+  await cluster.until(() => cluster.state(1).role === "leader", "leads");
+  cluster.kill(2);
+  cluster.fence(2);
+  await cluster.until(() => cluster.partition(id).isr.length === 1, "2 is out");
+  await cluster.broker(1).manager.appendCopied({ ref, records: copied() }, 10_000);
+  return { cluster, id };
+}
+
 test.each([0, 1, 2])(
   "a follower appends a response in pieces, and fetches again if piece %i fails",
   async (failing) => {
-    const cluster = await HandCluster.make([1, 2]);
-    onTestFinished(() => cluster.end());
-    const id = cluster.topic("t", { replicas: [1, 2] });
-    await cluster.until(() => cluster.state(1).role === "leader", "leads");
-    cluster.kill(2);
-    cluster.fence(2);
-    await cluster.until(() => cluster.partition(id).isr.length === 1, "2 is out");
-    await cluster.broker(1).manager.appendCopied({ ref, records: copied() }, 10_000);
-
+    const { cluster, id } = await withStoppedFollower();
     const pieces: { readonly from: number; readonly batches: number }[] = [];
     const spy = vi.spyOn(LogAppender.prototype, "appendAsFollower");
     onTestFinished(() => spy.mockRestore());
@@ -84,3 +90,25 @@ test.each([0, 1, 2])(
     ]);
   },
 );
+
+test("a follower whose role changes between two pieces discards the rest, and fetches it again later", async () => {
+  const { cluster, id } = await withStoppedFollower();
+  const spy = vi.spyOn(Slices.prototype, "task");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: Slices, name) {
+    const slice = makeTask.call(this, name);
+    if (name !== "appending fetched records") return slice;
+    return {
+      isOver: () => cluster.state(2).end === 2000,
+      next: () => (spy.mockRestore(), cluster.elect(id, null), slice.next()),
+    };
+  });
+  await cluster.start(2);
+  await cluster.until(() => cluster.state(2).role === "offline" && cluster.state(2).end > 0, "its role has changed");
+  await cluster.broker(2).world.clock.sleep(1_000);
+  expect(cluster.state(2)).toMatchObject({ end: 2000, durableEnd: 2000 });
+
+  cluster.elect(id, 1);
+  await cluster.until(() => cluster.partition(id).isr.length === 2, "2 joins");
+  expect(cluster.state(2).durableEnd).toBe(BATCHES);
+});

@@ -38,10 +38,18 @@ function findCut(records: Uint8Array | null, batches: number) {
   for (let count = 0, previous = 0, at = 0; at + HEADER_BYTES <= records.length; count++) {
     const size = sizeAt(records, at);
     if (size < HEADER_BYTES || at + size > records.length) break;
-    if (count >= batches)
+    if (count >= batches && isInOrder(records, previous, at))
       return { head: records.subarray(0, at), rest: records.subarray(at), next: lastOffsetAt(records, previous) + 1 };
     previous = at;
     at += size;
   }
   return null;
+}
+
+/** No checksum covers a batch's base offset and epoch. If one was raised, only the next batch in its piece shows it. */
+function isInOrder(records: Uint8Array, previous: number, at: number): boolean {
+  return (
+    baseOffsetAt(records, at) > lastOffsetAt(records, previous) &&
+    leaderEpochAt(records, at) >= leaderEpochAt(records, previous)
+  );
 }
