@@ -100,10 +100,12 @@ export function sharingDisk({ id, host, disk }: BrokerState, brokers: readonly B
 
 /**
  * Retries a request while the controller returns retriable errors.
+ * @param what begins the error message. The controller may have responded, with the reason why it has to wait.
  * @param resultsOf extracts all results from a response
  */
 export function untilDecided<T>(
   cluster: ClusterClient,
+  what: string,
   request: (client: KafkaClient) => Promise<T>,
   resultsOf: (response: T) => readonly Result[],
 ): Promise<T> {
@@ -111,7 +113,7 @@ export function untilDecided<T>(
     const response = await request(client);
     // Partition-level errors, which would normally cause a leader lookup, are not retried.
     const passing = resultsOf(response).find(({ error }) => isRetriable(error) && remedyFor(error) !== "find-leader");
-    if (passing !== undefined) throw errorOf("the controller does not respond", { error: passing.error });
+    if (passing !== undefined) throw errorOf(what, passing);
     return response;
   });
 }
@@ -166,8 +168,9 @@ function diskOf(dir: LogDir): Disk {
 
 /** Reassignments that are under way. */
 export async function movingPartitions(cluster: ClusterClient): Promise<readonly Reassignment[]> {
-  const listed = await untilDecided(cluster, listPartitionReassignments, (result) => [result]);
-  if (hasFailed(listed)) throw rejectionOf("cannot list the moves in progress", { error: listed.error });
+  const what = "cannot list the moves in progress";
+  const listed = await untilDecided(cluster, what, listPartitionReassignments, (result) => [result]);
+  if (hasFailed(listed)) throw rejectionOf(what, { error: listed.error });
   return listed.reassignments;
 }
 

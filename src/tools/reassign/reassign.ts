@@ -11,6 +11,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { unchangedCommand } from "../../client/cluster/connection-error-messages.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
+import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { PROPAGATION, readBack } from "../common/read-back.js";
 import { commandOn } from "../common/suggested-commands.js";
@@ -162,15 +163,19 @@ async function submit(
   isFactorKept = false,
 ): Promise<readonly TopicPartition[]> {
   if (targets.length === 0) return [];
-  const result = await untilDecided(
-    cluster,
-    (client) => alterPartitionReassignments(client, targets, isFactorKept),
-    (whole) => [whole, ...whole.partitions],
-  );
-  if (hasFailed(result)) throw rejectionOf("cannot move partitions", result);
+  const what = targets.every(({ replicas }) => replicas === null) ? "cannot cancel the move of" : "cannot move";
+  // A retry for one partition finds no reassignment for those that an earlier attempt has cancelled.
+  const accepted = new Set<string>();
+  const attempt = async (client: KafkaClient) => {
+    const response = await alterPartitionReassignments(client, targets, isFactorKept);
+    for (const one of response.partitions) if (!hasFailed(one)) accepted.add(partitionKey(one));
+    return response;
+  };
+  const result = await untilDecided(cluster, `${what} partitions`, attempt, (whole) => [whole, ...whole.partitions]);
+  if (hasFailed(result)) throw rejectionOf(`${what} partitions`, result);
   const failure = result.partitions.find(({ error }) => !IGNORED.includes(error));
-  if (failure !== undefined) throw rejectionOf(`cannot move ${partitionKey(failure)}`, failure);
-  return result.partitions.filter(({ error }) => error === "NONE");
+  if (failure !== undefined) throw rejectionOf(`${what} ${partitionKey(failure)}`, failure);
+  return result.partitions.filter((one) => accepted.has(partitionKey(one)));
 }
 
 /** @returns the completed moves @throws UserError if another command has overridden a move */

@@ -37,7 +37,8 @@ export async function alterSettings(cluster: ClusterClient, all: readonly Config
   const changes = all.filter(({ configs }) => configs.length > 0);
   if (changes.length === 0) return;
   const alter = (client: KafkaClient) => incrementalAlterConfigs(client, changes);
-  for (const [i, result] of (await untilDecided(cluster, alter, (results) => results)).entries())
+  const results = await untilDecided(cluster, "cannot change settings", alter, (response) => response);
+  for (const [i, result] of results.entries())
     if (hasFailed(result) && result.error !== "UNKNOWN_TOPIC_OR_PARTITION")
       throw rejectionOf(`cannot change the settings of ${changes[i]?.type} ${changes[i]?.name}`, result);
 }
