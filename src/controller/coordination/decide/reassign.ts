@@ -87,9 +87,9 @@ function begun(
       `broker ${cordoned} is cordoned (cordoned.log.dirs): plan the reassignment again without it`,
     );
   // A replica added by a superseded reassignment may hold records that few others have. It is listed as both adding and
-  // removing, and is removed when this reassignment completes.
-  const noneEligible = p.isr.length + p.elr.length === 0;
-  const passing = without(p.adding, target).filter((id) => noneEligible || p.isr.includes(id) || p.elr.includes(id));
+  // removing, and is removed when this reassignment completes. Only a leader can tell that a repair does not need it.
+  const mayBeNeeded = (id: NodeId) => p.leader === null || p.isr.includes(id) || p.elr.includes(id);
+  const passing = without(p.adding, target).filter(mayBeNeeded);
   const removing = [...without(before, target), ...passing];
   const members: Members = {
     replicas: [...target, ...removing],

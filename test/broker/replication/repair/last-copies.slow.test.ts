@@ -252,23 +252,41 @@ describe("removing a replica", () => {
     expect(await values()).toEqual(VALUES);
   });
 
-  test.each([
-    ["cancels", () => null],
-    ["replaces", (ids: readonly number[]) => ids],
-  ])("is rejected if it %s a reassignment whose added replica may have the last copy", async (_, targetOf) => {
-    stage = await DamagedCluster.make(5);
+  const reassign = async (replicas: readonly number[] | null) => {
+    const target = { topic: "t", partition: 0, replicas };
+    return (await stage.run((client) => alterPartitionReassignments(client, [target]))).partitions[0];
+  };
+
+  /** Broker `b` has copied the log of `a`, and is down. The reassignment waits for a third broker. */
+  async function halfReassigned() {
+    stage = await DamagedCluster.make(7);
     const [a = 0] = await stage.create(1, [["min.insync.replicas", "1"]]);
     await write([a], ...VALUES);
     const [b = 0, absent = 0, other = 0] = [1, 2, 3, 4, 5].filter((id) => id !== a && id !== stage.entry);
-    const reassign = async (replicas: readonly number[] | null) => {
-      const target = { topic: "t", partition: 0, replicas };
-      return (await stage.run((client) => alterPartitionReassignments(client, [target]))).partitions[0];
-    };
     await stage.stopNode(absent, "clean");
     await reassign([a, b, absent]);
     await stage.inSync(2);
     await stage.stopNode(b, "clean");
     await stage.until("it has left the ISR", () => stage.partition().isr.length === 1);
+    return { a, b, absent, other };
+  }
+
+  test("waits for a leader if a reassignment is cancelled without one", async () => {
+    const { a, b, absent } = await halfReassigned();
+    await stage.stopNode(a, "clean");
+    stage.flip(a, { batch: 2, byte: 100, bit: 1 });
+    expect(await reassign(null)).toMatchObject({ error: "NONE" });
+    expect(stage.partition().replicas).toContain(b);
+    for (const id of [a, b, absent]) await stage.startNode(id);
+    await stage.until("it is complete", () => stage.partition().replicas.length === 1);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test.each([
+    ["cancels", () => null],
+    ["replaces", (ids: readonly number[]) => ids],
+  ])("is rejected if it %s a reassignment whose added replica may have the last copy", async (_, targetOf) => {
+    const { a, b, other } = await halfReassigned();
     corrupt(a);
     expect(await reassign(targetOf([a, other]))).toMatchObject(REJECTED);
     await stage.startNode(b);
