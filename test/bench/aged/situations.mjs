@@ -150,7 +150,10 @@ export const SITUATIONS = {
   },
   baseline: { run: () => sleep(5000).then(() => ({})) },
   timestamp: {
-    goals: ({ facts }) => [["lookup, s", facts.lookupS, 0.03]],
+    goals: ({ facts }) => [
+      ["lookup, s", facts.lookupS, 0.03],
+      ["slowest lookup, s", facts.slowestS, 0.06], // the background load alone delays a request by up to 0.03 s
+    ],
     async run({ cluster, size, logs: { history } }) {
       const { segments, segmentBytes } = size.topics.history;
       const times = [];
@@ -187,6 +190,7 @@ export const SITUATIONS = {
       const reading = await timed(() => Promise.all(leaders.map(read)));
       const servedMib = sum(reading.result);
       const addedMs = reading.cpuMs - (background.cpuMs * reading.ms) / background.ms;
+      assert(addedMs > 0, "the background load varied too much to be subtracted");
       return { servedMib, cpuPer120MibS: (addedMs / 1000) * (120 / servedMib) };
     },
   },
