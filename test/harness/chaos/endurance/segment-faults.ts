@@ -48,8 +48,9 @@ function segmentFault(name: string, apply: (path: string, share: number) => void
       if (against !== null) throw new NoEffect(against);
       const node = cluster.node(id);
       const path = closedSegment(node, Number(partition), Number(segment));
-      damage.declare(id);
       const before = restarts === true ? 0 : await repairsOf(node);
+      if (Number.isNaN(before)) throw new NoEffect("the node does not serve its metrics");
+      damage.declare(id);
       if (restarts === true) await node.kill();
       apply(path, Number(position));
       if (restarts === true) await node.serve();
