@@ -23,7 +23,7 @@ test.each([
   "retained objects",
   "descriptors node 1",
   "disk node 3",
-  "latency p99",
+  "latency p50",
   "count groups",
 ])("%s is rising if it grows by 10 in an hour, even under a larger cycle", (name) => {
   expect(rising(run(name, sawtooth))).toEqual([]);
@@ -33,6 +33,28 @@ test.each([
 test("the long-lived node's CPU time is rising if it gains a quarter on the other nodes", () => {
   expect(rising(run("relative cpu", (minute) => 100 + minute / 6))).toEqual([]);
   expect(rising(run("relative cpu", (minute) => 100 + minute / 4))).toEqual(["relative cpu"]);
+});
+
+test("the p99 latency is rising if it gains more than a quarter", () => {
+  expect(rising(run("latency p99", (minute) => 100 + minute / 6))).toEqual([]);
+  expect(rising(run("latency p99", (minute) => 100 + minute / 3))).toEqual(["latency p99"]);
+});
+
+test("memory that fills in the first half of a run is no leak, unless it also keeps growing", () => {
+  const filling = (minute: number) => 40 + Math.min(minute, 60);
+  expect(rising(run("resident trimmed", filling))).toEqual([]);
+  expect(rising(run("resident trimmed", (minute) => filling(minute) + minute / 6))).toEqual(["resident trimmed"]);
+});
+
+test("latency that rises only while the machine is slow is no trend", () => {
+  const onSlowMachine = (latency: (minute: number) => number) =>
+    run("latency p50", latency).map((sample) =>
+      sample.atMs > 85 * 60_000 ? { ...sample, values: { ...sample.values, "machine cpu": 130 } } : sample,
+    );
+  const doubling = (minute: number) => (minute > 85 ? 200 : 100);
+  expect(rising(run("latency p50", doubling))).toEqual(["latency p50"]);
+  expect(rising(onSlowMachine(doubling))).toEqual([]);
+  expect(rising(onSlowMachine((minute) => doubling(minute) + minute / 6))).toEqual(["latency p50"]);
 });
 
 test("growth that begins in the last twenty minutes is a trend", () => {

@@ -18,6 +18,8 @@ export interface Quantity {
   readonly checked: readonly string[];
   /** Growth up to this amount is noise, however small the quantity is. */
   readonly noise: number;
+  /** Of the undisturbed samples, those that show the trend. The default is all of them. */
+  readonly select?: (samples: readonly Sample[]) => readonly Sample[];
 }
 
 export interface Trend {
@@ -33,6 +35,10 @@ export const WARM_UP_MS = 20 * 60_000;
 /** Shorter runs cannot tell a trend from the cycles of retention. */
 export const LEAST_TREND_RUN_MS = 2 * WARM_UP_MS;
 const ALLOWED_SHARE = 0.1;
+/** At a constant machine speed, the p99 latency of one ten-minute period differs from the next by up to a quarter. */
+const ALLOWED_P99_SHARE = 0.25;
+const SPEED_TOLERANCE = 0.1;
+const SPEED_WINDOW_MS = 60_000;
 const LEAST_SAMPLES = 30;
 /** The fitted line ignores growth that is confined to the last part of a run. */
 const LAST_PERIOD_MS = 15 * 60_000;
@@ -40,6 +46,7 @@ const LAST_PERIOD_MS = 15 * 60_000;
 const nodes = NODE_IDS.map((id) => `node ${id}`);
 const ofProcess = { series: nodes, checked: [`node ${LONG_LIVED}`] };
 const withGarbage = { series: nodes, checked: [] };
+const ofMemory = { noise: 0, select: secondHalf };
 const allOf = (...series: string[]) => ({ series, checked: series });
 
 export const QUANTITIES: readonly Quantity[] = [
@@ -50,20 +57,20 @@ export const QUANTITIES: readonly Quantity[] = [
     title: `Heaps of node ${LONG_LIVED} after a full collection, MiB`,
     series: ["objects", "code"],
     checked: ["objects"],
-    noise: 0,
+    ...ofMemory,
   },
   {
     name: "malloc",
     title: `Memory of node ${LONG_LIVED} from malloc after a full collection, MiB`,
     series: ["other", "cache", "free"],
     checked: ["other"],
-    noise: 0,
+    ...ofMemory,
   },
   {
     name: "resident",
     title: `Resident memory of node ${LONG_LIVED} after a full collection, MiB`,
     ...allOf("trimmed"),
-    noise: 0,
+    ...ofMemory,
   },
   { name: "descriptors", title: "Open file descriptors, without cached old segments", ...ofProcess, noise: 0 },
   {
@@ -72,7 +79,13 @@ export const QUANTITIES: readonly Quantity[] = [
     ...allOf(...nodes, "bucket"),
     noise: 0,
   },
-  { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
+  {
+    name: "latency",
+    title: "Produce latency with acks=all, ms",
+    ...allOf("p50", "p99"),
+    noise: 5,
+    select: atUsualSpeed,
+  },
   { name: "cpu", title: "CPU time per acknowledged record, µs", series: [...nodes, "rest"], checked: [], noise: 0 },
   // Faults move the controller and the leaders, and with them a part of the work.
   { name: "relative", title: `CPU time of node ${LONG_LIVED}, % of the other nodes' mean`, ...allOf("cpu"), noise: 20 },
@@ -86,18 +99,34 @@ export const QUANTITIES: readonly Quantity[] = [
 export function trendsOf(samples: readonly Sample[]): readonly Trend[] {
   const steady = samples.filter(({ atMs, isDisturbed }) => atMs >= WARM_UP_MS && !isDisturbed);
   const spanMs = (samples.at(-1)?.atMs ?? 0) - WARM_UP_MS;
-  return QUANTITIES.flatMap((quantity) =>
-    quantity.checked.map((series) => {
+  return QUANTITIES.flatMap((quantity) => {
+    const selected = quantity.select?.(steady) ?? steady;
+    return quantity.checked.map((series) => {
       const name = `${quantity.name} ${series}`;
-      const points = steady.flatMap(({ atMs, values: { [name]: y } }) => (y === undefined ? [] : [{ x: atMs, y }]));
+      const points = selected.flatMap(({ atMs, values: { [name]: y } }) => (y === undefined ? [] : [{ x: atMs, y }]));
       if (points.length < LEAST_SAMPLES) return { name, median: NaN, growth: NaN, allowed: NaN };
       const middle = median(points.map(({ y }) => y));
-      const allowed = Math.max(quantity.noise, middle * ALLOWED_SHARE);
+      const allowed = Math.max(quantity.noise, middle * (series === "p99" ? ALLOWED_P99_SHARE : ALLOWED_SHARE));
       const lastMs = points.at(-1)?.x ?? 0;
       const last = median(points.flatMap(({ x, y }) => (x > lastMs - LAST_PERIOD_MS ? y : [])));
       return { name, median: middle, growth: Math.max(slopeOf(points) * spanMs, last - middle), allowed };
-    }),
-  );
+    });
+  });
+}
+
+/** Bounded state, such as compiled code and upload buffers, fills for an hour. A leak continues at the same rate. */
+function secondHalf(samples: readonly Sample[]): readonly Sample[] {
+  return samples.filter(({ atMs }) => 2 * atMs >= (samples.at(-1)?.atMs ?? 0));
+}
+
+/** Latency doubles when the machine is a third slower, so it is comparable only at the same speed. */
+function atUsualSpeed(samples: readonly Sample[]): readonly Sample[] {
+  const workMs = samples.map(({ atMs }) => {
+    const near = samples.filter((other) => Math.abs(other.atMs - atMs) <= SPEED_WINDOW_MS);
+    return median(near.flatMap(({ values }) => values["machine cpu"] ?? []));
+  });
+  const usualMs = median(workMs);
+  return samples.filter((_, i) => Math.abs((workMs[i] ?? NaN) / usualMs - 1) <= SPEED_TOLERANCE);
 }
 
 export const isRising = ({ growth, allowed }: Trend): boolean => !(growth <= allowed);
