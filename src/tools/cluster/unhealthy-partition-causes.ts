@@ -1,5 +1,5 @@
 /** Determines why partitions are unhealthy, and the impact on clients. */
-import { counted } from "../../platform/base/plurals.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { named } from "../../platform/format/lists.js";
@@ -187,8 +187,8 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   const leaderless = count(stopsReaders);
   const rejecting = count(stopsWriters);
   const felt = [
-    ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
-    ...(rejecting === 0 ? [] : [`${rejecting} of them cannot be written with acks=all`]),
+    ...(leaderless === 0 ? [] : [`${thousands(leaderless)} of them cannot be read or written`]),
+    ...(rejecting === 0 ? [] : [`${thousands(rejecting)} of them cannot be written with acks=all`]),
   ];
   const corrupt = count((one) => hasCode(one, ...CORRUPT));
   const stalled = count((one) => hasCode(one, "stalled"));
@@ -201,13 +201,21 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
       ? []
       : [corrupt > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
-  const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
+  const lack = `${thousands(lacking)} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [
-    ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
-    ...(corrupt === 0 ? [] : [`${corrupt} ${of} ${corrupt === 1 ? "has" : "have"} records that cannot be read`]),
-    ...(incomplete === 0 ? [] : [`${incomplete} ${of} cannot serve idempotent producers or read_committed consumers`]),
-    ...(unrepaired === 0 ? [] : [`${unrepaired} ${of} ${unrepaired === 1 ? "has" : "have"} a corrupt replica`]),
-    ...(full === 0 ? [] : [`${full} ${of} cannot be written until disk space is freed`]),
+    ...(stalled === 0
+      ? []
+      : [`${thousands(stalled)} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
+    ...(corrupt === 0
+      ? []
+      : [`${thousands(corrupt)} ${of} ${corrupt === 1 ? "has" : "have"} records that cannot be read`]),
+    ...(incomplete === 0
+      ? []
+      : [`${thousands(incomplete)} ${of} cannot serve idempotent producers or read_committed consumers`]),
+    ...(unrepaired === 0
+      ? []
+      : [`${thousands(unrepaired)} ${of} ${unrepaired === 1 ? "has" : "have"} a corrupt replica`]),
+    ...(full === 0 ? [] : [`${thousands(full)} ${of} cannot be written until disk space is freed`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
   ].join("; ");
 }

@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { partitionHealthText } from "../../../src/console/page/cluster/partition-health-text.js";
-import { healthOf, isPassing, whyUnhealthy } from "../../../src/tools/cluster/unhealthy-partition-causes.js";
+import {
+  clientImpact,
+  healthOf,
+  isPassing,
+  whyUnhealthy,
+} from "../../../src/tools/cluster/unhealthy-partition-causes.js";
 
 test.each([
   [["no-leader"], "offline", false],
@@ -24,4 +29,12 @@ test("a reason has one code per clause, which the console uses to omit brokers t
   expect(why?.codes).toEqual(["replica-down", "replica-catching-up", "below-min-isr"]);
   expect(why?.reason.split("; ")).toHaveLength(3);
   expect(partitionHealthText({ reason: "a; b; c", codes: why?.codes ?? [] })).toBe("under-replicated; b; c");
+});
+
+test("all partition counts in the summary have thousands separators", () => {
+  const reason = { reason: "broker 3 is down", codes: ["replica-down", "below-min-isr"] } as const;
+  const reasons = Array.from({ length: 1_056 }, () => reason);
+  expect(clientImpact(reasons, 1_056)).toBe(
+    "1,056 of 1,056 partitions are under-replicated, 1,056 of them cannot be written with acks=all",
+  );
 });
