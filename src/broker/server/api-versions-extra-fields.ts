@@ -52,7 +52,7 @@ function peerTroubles({ directories, diskSpeeds, unreachableFrom }: BrokerServic
     if (slow === null) return [];
     const times = `${durationText(Math.round(slow.syncMs))}, compared with ${durationText(Math.ceil(slow.peerMs))}`;
     const state = slow.windows === 0 ? "is slow" : "was slow, and is being observed before its replicas return";
-    return `the disk of ${directory.path} ${state} (fsyncs took ${times} on other brokers)`;
+    return `the disk of ${directory.path} ${state} (fsyncs took ${times} on other brokers): postpone restarts of other brokers, or writes will wait for this disk`;
   });
   if (unreachableFrom.length === 0) return troubles;
   const others = named(

@@ -185,7 +185,7 @@ function apart(replica: Replica): Trouble | null {
   const says = (state?.troubles ?? []).map((text) => `${name} reports: ${text}`);
   const silentMs = broker.byPeer?.state?.diskSilentMs ?? 0;
   if (silentMs >= SILENT_DISK_MS || hasHungDisk(state))
-    return slow(id, "hangs", [
+    return slow(replica, state?.hasSlowDisk === true && !hasHungDisk(state) ? "is slow" : "hangs", [
       ...(says.length > 0 ? says : [`the disk has not responded for ${durationText(silentMs)}`]),
       ...replica.departure.map((one) => pastEvent(one, cluster.nowMs)),
     ]);
@@ -218,7 +218,7 @@ function slowDisk(replica: Replica): Trouble | null {
   ];
   const says = (broker.state?.troubles ?? []).map((text) => `broker ${broker.id} reports: ${text}`);
   const evidence = [...says, ...events.map((one) => pastEvent(one, cluster.nowMs))];
-  return events.length === 0 ? null : slow(broker.id, "is slow", evidence);
+  return events.length === 0 ? null : slow(replica, "is slow", evidence);
 }
 
 function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble | null {
@@ -256,13 +256,12 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
   };
 }
 
-function slow(id: number, how: "hangs" | "is slow", evidence: readonly string[]): Trouble {
-  const remedies = [
-    remedy(
-      `check the disk of broker ${id}, and other processes that use it. To show which requests are waiting for a disk or a follower`,
-      "kontiki trace slow",
-    ),
-  ];
+function slow({ broker: { id }, partition }: Replica, how: "hangs" | "is slow", evidence: readonly string[]): Trouble {
+  const check = `check the disk of broker ${id}, and other processes that use it`;
+  // Requests wait only for replicas in the ISR.
+  const remedies = partition.isr.includes(id)
+    ? [remedy(`${check}. To show which requests are waiting for a disk or a follower`, "kontiki trace slow")]
+    : [remedy(`${check}. To see whether it has recovered`, "kontiki status")];
   return { cause: "disk-slow", clause: `the disk of broker ${id} ${how}`, evidence, remedies };
 }
 

@@ -221,14 +221,24 @@ test("full disk", async () => {
   expectCauses(await stage.partition("orders"), "disk-full");
 });
 
+test("slow disk: while its replica is in the ISR, the advice shows the requests that wait for it", async () => {
+  const stage = await Stage.with(TOPICS);
+  stage.machine(3).disk.fault({ slowness: 1_000 });
+  await stage.produce("orders", [1], 1);
+  stage.machine(3).disk.fault({ slowness: 30 });
+  const slow = await stage.partition("orders");
+  expectCauses(slow, "disk-slow");
+  const [traced] = await Promise.all([stage.follow(slow.remedies[0]?.command), stage.produce("orders", [1], 8)]);
+  expect(traced.text).toMatch(/FSYNC +FOLLOWER.*\n.* produce +orders-0/);
+});
+
 test("slow disk: one that takes seconds, and one that hangs", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).disk.fault({ slowness: 1_000 });
   await stage.produce("orders", [1], 3);
   const slow = await stage.partition("orders");
   expectCauses(slow, "disk-slow");
-  const [traced] = await Promise.all([stage.follow(slow.remedies[0]?.command), stage.produce("orders", [1], 8)]);
-  expect(traced.text).toMatch(/FSYNC +FOLLOWER.*\n.* produce +orders-0/);
+  expect((await stage.follow(slow.remedies[0]?.command)).text).toMatch(/not healthy[^]*broker 3/);
   stage.machine(3).disk.fault({ slowness: 1, stalled: true });
   await stage.write("orders", 1, { acks: 1 });
   await stage.sim.sleep(35_000);

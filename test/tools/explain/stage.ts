@@ -11,6 +11,7 @@ import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { CommandResult } from "../../../src/tools/common/command-result.js";
 import { makeProgram } from "../../../src/cli/program.js";
 import * as running from "../../../src/cli/run-cluster-command.js";
+import * as devCluster from "../../../src/tools/common/find-dev-cluster.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../../src/protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned, encodeVersioned } from "../../../src/protocol/wire/internal/version-prefix.js";
@@ -88,6 +89,8 @@ export class Stage extends LiveCluster {
     const failed = (error: unknown): CommandResult => ({ text: String(error), data: null, exitCode: 1 });
     const loading = <T>(work: Promise<T>) => (this.sim.holdUntil(vi.dynamicImportSettled()), work);
     const spies = [
+      // Simulated time would run on during its real I/O.
+      vi.spyOn(devCluster, "reviveAdvice").mockResolvedValue(null),
       vi
         .spyOn(running, "withCluster")
         .mockImplementation((_options, _needs, run) => this.ask((client) => loading(run(client))).catch(failed)),
