@@ -79,6 +79,8 @@ export class QuorumMembership implements Membership {
   #mayHurry = false;
   /** The stream whose heartbeat is overdue. */
   #overdue: CallStream | null = null;
+  /** The controller that last failed to respond, until the next registration. */
+  #unresponsive: NodeId | null = null;
   #closed = false;
 
   constructor(
@@ -173,6 +175,7 @@ export class QuorumMembership implements Membership {
     }
     if (response.kind === "registered") {
       this.#attempt = 0;
+      this.#unresponsive = null;
       this.#mayHurry = true;
       this.#controller = id;
       this.#search.found();
@@ -242,6 +245,7 @@ export class QuorumMembership implements Membership {
     const wasRegistered = this.#controller !== null;
     const untilMs = this.world.clock.nowMs() + this.config.leaseMs;
     if (this.#target !== null) this.#search.shun(this.#target.id, untilMs, wasRegistered);
+    this.#unresponsive = this.#target?.id ?? null;
     this.#abandon(call);
   }
 
@@ -313,6 +317,8 @@ export class QuorumMembership implements Membership {
     this.#call = call;
     this.#target = target;
     session.connected(call);
+    // Voters name an unresponsive leader until their own timeout, and the registration would outlast the election.
+    if (target.id === this.#unresponsive) this.onOverdue(call);
   }
 
   /** Ends the session without waiting for the other side. */

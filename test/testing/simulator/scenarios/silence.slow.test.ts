@@ -9,7 +9,7 @@ const SEEDS = [1, 2, 5];
 const THREE: Cast = { nodes: 3, replicas: [1, 2, 3], minIsr: 2, controller: 1 };
 const SETTINGS = {
   "the defaults": {},
-  "the timeouts of the comparison": {
+  "equal session and election timeouts": {
     "broker.session.timeout.ms": "2000",
     "controller.quorum.election.timeout.ms": "2000",
   },
@@ -57,6 +57,28 @@ for (const [timeouts, settings] of Object.entries(SETTINGS))
           expect(ms).toBeLessThan(fault === "deaf" && timeouts !== "the defaults" ? 2_100 : 1_500);
         },
       );
+
+for (const seed of [1, 2, 3, 4, 5])
+  scenario(
+    `a broker that is redirected to the frozen controller finds its successor immediately (${seed})`,
+    {
+      ...THREE,
+      seed,
+      settings: { "broker.session.timeout.ms": "2000", "controller.quorum.election.timeout.ms": "4000" },
+    },
+    async (on) => {
+      await on.produce("before");
+      await calm(on, seed);
+      on.freeze(1);
+      const broker = (id: number) => on.stage.cluster.node(id).current?.broker?.coordination;
+      const leads = (id: number) =>
+        on.stage.cluster.node(id).current?.controller?.quorum.report().state?.role === "leader";
+      await on.until("another voter leads", () => others(1).some(leads));
+      const isRegistered = (id: number) => others(1).includes(broker(id)?.controller ?? 0);
+      const ms = await timed(on, () => on.until("both have a session", () => others(1).every(isRegistered)));
+      expect(ms).toBeLessThan(250);
+    },
+  );
 
 /** Asks again whenever the answer is a refusal. */
 function made(on: Actors, name: string): () => boolean {
