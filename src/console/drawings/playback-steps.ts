@@ -86,7 +86,8 @@ function fencings(before: Moment, { brokers }: Moment): readonly Caption[] {
           {
             kind: "event",
             text: `The controller fences broker ${id}.`,
-            lesson: "The broker\u2019s partitions get new leaders if another replica is eligible.",
+            lesson:
+              "The broker leaves the ISRs. Partitions that it still leads get new leaders, if another replica is eligible.",
           },
         ]
       : [{ kind: "routine", text: `Broker ${id} has caught up, and may lead partitions.` }];

@@ -35,7 +35,7 @@ export function raftCaptions(before: RaftMoment, moment: RaftMoment): readonly C
 function restarted(id: number, { term, last }: RaftState): Caption {
   return {
     kind: "event",
-    text: `Node ${id} starts as a follower in term ${term}, with a log that ends at ${last}.`,
+    text: `Node ${id} starts in term ${term}, with a log that ends at ${last}.`,
     lesson: "A node persists its term, vote and log, but not its role. It receives the commit index from the leader.",
   };
 }
@@ -55,9 +55,14 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
       `begins term ${is.term} as a candidate, and votes for itself`,
       "A term is Raft\u2019s logical clock: it only increases, and has at most one leader. The candidate requests votes from all other voters.",
     );
+  if (isNew && is.role === "pre-candidate" && was.role === "leader")
+    return election(
+      "has heard from no majority within its timeout, steps down, and requests pre-votes",
+      "A leader without a majority cannot commit entries. It steps down, so that brokers look for another controller.",
+    );
   if (isNew && is.role === "pre-candidate")
     return election(
-      `${was.leader === null ? "has no leader" : "has timed out waiting for its leader"}, and requests pre-votes from the other voters`,
+      `${preVoteCause(was, moment)}, and requests pre-votes from the other voters`,
       "A pre-vote does not change the term, so an isolated node cannot depose a leader that still reaches the other voters.",
     );
   if (is.votedFor !== null && is.votedFor !== id && (was.votedFor !== is.votedFor || was.term !== is.term))
@@ -73,21 +78,34 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
         )
       : election(
           "steps down",
-          "A leader steps down when it can no longer commit entries, for example after losing contact with a majority.",
+          "A leader steps down when it can no longer commit entries, for example because its disk has stalled, or after it has left the voters.",
         );
   if (is.leader !== null && is.leader !== id && (was.leader !== is.leader || was.term !== is.term))
     return election(
       `follows node ${is.leader} in term ${is.term}`,
       "The leader\u2019s entries and heartbeats keep a follower from starting an election.",
     );
-  if (is.leader === null && moment.nodes.some((one) => one.id === was.leader && one.absence === "down"))
+  if (is.leader === null && is.term === was.term && isDown(moment, was.leader))
     return election(
       "detects that its leader has failed",
-      "A refused connection means that the leader\u2019s process has exited, so followers do not wait for the election timeout. They start elections in turn to avoid a split vote.",
+      "Kontiki adds a port probe to Raft: a refused connection means that the leader\u2019s process has exited, so followers do not wait for the election timeout.",
     );
   if (is.term > was.term)
-    return election(`adopts the newer term ${is.term}`, "Every message carries a term, and the higher one wins.");
+    return election(
+      `adopts the newer term ${is.term}`,
+      "Every message carries a term, and a node adopts a higher one unless it is only a pre-vote.",
+    );
   return [];
+}
+
+function preVoteCause(was: RaftState, moment: RaftMoment): string {
+  if (was.role === "candidate") return "has not won its election in time";
+  if (was.leader === null) return "has no leader";
+  return isDown(moment, was.leader) ? "has lost its leader" : "has timed out waiting for its leader";
+}
+
+function isDown({ nodes }: RaftMoment, id: number | null): boolean {
+  return nodes.some((one) => one.id === id && one.absence === "down");
 }
 
 function ofLog({ id, was, is, moment }: Change): readonly Caption[] {
@@ -98,7 +116,7 @@ function ofLog({ id, was, is, moment }: Change): readonly Caption[] {
       kind: "event",
       text: `Node ${id} drops ${entries(lost, was.last)} of its log.`,
       lesson:
-        "The dropped entries were never committed, so they were never acknowledged. If logs conflict, the leader\u2019s log wins.",
+        "Unless the disk lost them, the dropped entries were never committed, so they were never acknowledged. If logs conflict, the leader\u2019s log wins.",
     });
   const added = entries(lost ?? was.last + 1, is.last);
   if (is.role === "leader" && is.last > was.last) captions.push(appended({ id, was, is, moment }, added));
@@ -139,7 +157,7 @@ function appended({ id, was, is, moment }: Change, added: string): Caption {
         lesson:
           "The leader has not yet detected that it cannot reach a majority. Without a majority it cannot commit this entry.",
       }
-    : { kind: "routine", text, lesson: "Only the leader writes. It sends the entry to all followers." };
+    : { kind: "routine", text, lesson: "Only the leader appends new entries. It sends the entry to all followers." };
 }
 
 /** Returns the first index whose entry was truncated or replaced by an entry of a different term. */

@@ -67,7 +67,8 @@ function ofZnodes(was: Znodes, is: Znodes): readonly Caption[] {
       ? {
           kind: "election",
           text: "/controller is deleted.",
-          lesson: "The /controller znode is also ephemeral. All brokers watch it, and now race to create it.",
+          lesson:
+            "The /controller znode is ephemeral, so it ends with its owner\u2019s session. The registered brokers watch it, and now race to create it.",
         }
       : {
           kind: "election",
@@ -103,7 +104,7 @@ function ofRole(id: number, was: ZooKeeperBrokerState, is: ZooKeeperBrokerState)
   if (is.role === "controller" && was.role !== "controller")
     return election(
       `is the active controller, in epoch ${is.epoch}`,
-      "The controller connects to every broker and sends it the full metadata.",
+      "The controller connects to every registered broker, and sends it the full metadata.",
     );
   if (is.role === "broker" && was.role !== "broker")
     return election(
