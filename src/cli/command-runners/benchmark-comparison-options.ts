@@ -15,12 +15,17 @@ export interface CompareGiven {
   readonly faults?: readonly string[];
   readonly kills?: string;
   readonly full?: boolean;
+  readonly quick?: boolean;
+  readonly partitions?: readonly string[];
 }
 
-const ROUNDS = { quick: "2", full: "5-12" };
+const ROUNDS = { usual: "2", full: "5-12" };
+const QUICK = { rounds: "1", metrics: ["controller-failover"], partitions: ["100", "10000"] };
+const PARTITIONS = { min: 10, max: 1_000_000 };
 
 /** @throws UsageError */
-export function compareOptions(given: CompareGiven): CompareOptions {
+export function compareOptions(typed: CompareGiven): CompareOptions {
+  const given = typed.quick === true ? { ...QUICK, ...typed } : typed;
   const isFull = given.full === true;
   const zookeeper = given.arms?.includes("zookeeper") === true && given.zookeeper === "none" ? "auto" : given.zookeeper;
   const usual = FAULT_ARMS.filter((arm) => arm !== "zookeeper" || zookeeper !== "none").filter(
@@ -40,13 +45,14 @@ export function compareOptions(given: CompareGiven): CompareOptions {
   if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
   return {
     arms,
-    ...readRounds(given.rounds ?? (isFull ? ROUNDS.full : ROUNDS.quick)),
+    ...readRounds(given.rounds ?? (isFull ? ROUNDS.full : ROUNDS.usual)),
     isRepeated: given.rounds !== undefined,
     profile: given.profile,
     isFull,
     metrics,
     faults: readFaults(given.faults ?? []),
     kills: given.kills === undefined ? 0 : readKills(given.kills),
+    ...(given.partitions !== undefined && { sizes: readSizes(given.partitions) }),
     version: VERSION,
   };
 }
@@ -61,6 +67,12 @@ function readRounds(text: string): Pick<CompareOptions, "minRounds" | "rounds"> 
 function readFaults(names: readonly string[]): readonly Fault[] {
   const ids = names.map((name) => oneOf(["all", ...FAULTS.map(({ id }) => id)], name, "--faults"));
   return FAULTS.filter(({ id }) => ids.includes(id) || ids.includes("all"));
+}
+
+function readSizes(texts: readonly string[]): readonly number[] {
+  const sizes = texts.map((text) => (/^[1-9]\d*$/.test(text) ? Number(text) : NaN));
+  if (sizes.every((size) => size >= PARTITIONS.min && size <= PARTITIONS.max)) return sizes.sort((a, b) => a - b);
+  throw new UsageError(`--partitions: must be numbers from ${PARTITIONS.min} to ${PARTITIONS.max}, such as 100,50000`);
 }
 
 function readKills(text: string): number {

@@ -7,6 +7,7 @@ export const EVENTS = {
   "cluster-joined": "This node has joined the cluster as a controller.",
   "controller-claimed": "This broker has won the controller election in ZooKeeper and is loading the metadata.",
   "controller-elected": "This node has become the active controller.",
+  "controller-missing": "This broker has found that the controller's session with ZooKeeper has ended.",
   "controller-resigned": "This node is no longer the active controller.",
   "voter-added": "An administrator has added a voter to the metadata quorum.",
   "voter-removed": "An administrator has removed a voter from the metadata quorum.",

@@ -28,6 +28,7 @@ import {
 } from "../../../src/testing/lab/compare/probe/outages-and-loss.js";
 import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/lab/compare/benchmark-result-types.js";
 import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-fault-outcome.js";
+import { minLeaderTimeoutMs } from "../../../src/controller/raft/core/messages.js";
 import { readSettings } from "../../../src/node/settings.js";
 import { trafficIn } from "../../../src/platform/host/network/process-tcp-stats.js";
 import type { BrokerNumberName } from "../../../src/controller/metadata/broker-settings.js";
@@ -192,6 +193,11 @@ describe("fairness", () => {
       expect(new Set(of.map((one) => one.text(same))).size, same).toBe(1);
   });
 
+  test("a Raft follower waits as long for its leader as ZooKeeper waits for a controller", () => {
+    const electionMs = Number(clusterSettings(plan("raft"), 0).get("controller.quorum.election.timeout.ms"));
+    expect(minLeaderTimeoutMs({ electionMs })).toBe(PROFILES.equal.leaseMs("zookeeper"));
+  });
+
   test("a session of that length is one that ZooKeeper gives", () => {
     const { tickMs, leaseMs } = PROFILES.equal;
     for (const arm of ARMS) {
@@ -266,6 +272,7 @@ describe("the phases of a failover", () => {
     expect(read(line({ event: "controller-elected" }))).toBe("controller-elected");
     expect(read(line({ leader: 3, self: true, ready: true }))).toBe("leads");
     expect(read(line({ leader: null, self: false, ready: false }))).toBe("no-leader");
+    expect(read(line({ event: "controller-missing" }))).toBe("no-leader");
     expect(read(line({ leader: 1, self: false, ready: false }))).toBeNull();
     expect(read(line({ event: "topic-created", topic: '"ready":' }))).toBeNull();
     expect(read('not a line of "ready": the log')).toBeNull();
@@ -358,6 +365,18 @@ describe("the command line", () => {
     ]);
     for (const wrong of ["0", "5-3", "-1", "1.5", "many", ""])
       expect(() => rounds(wrong)).toThrow("--rounds: must be a number, or a range such as 5-12");
+  });
+
+  test("--quick measures failovers once, and other options override it", () => {
+    const quick = { rounds: 1, metrics: ["controller-failover"], sizes: [100, 10_000] };
+    expect(compareOptions({ ...given, quick: true })).toMatchObject(quick);
+    expect(compareOptions({ ...given, quick: true, rounds: "3", partitions: ["2000", "10"] })).toMatchObject({
+      ...quick,
+      rounds: 3,
+      sizes: [10, 2_000],
+    });
+    for (const wrong of ["9", "1000001", "1e3", "050", "many"])
+      expect(() => compareOptions({ ...given, partitions: [wrong] })).toThrow("--partitions: must be numbers");
   });
 
   test("unknown arms and metrics are refused, with those that there are", () => {

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Measurement, Results } from "../../../src/testing/lab/compare/benchmark-result-types.js";
 import { rowsOf, summarize, type Summary } from "../../../src/testing/lab/compare/summarize-measurements.js";
+import { failoverTables } from "../../../src/testing/lab/compare/summary/failover-tables.js";
 import { isClear } from "../../../src/testing/lab/compare/summary/performance-gap-attribution.js";
 import { worstOutcome } from "../../../src/testing/lab/compare/summary/worst-fault-outcome.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
@@ -42,6 +43,31 @@ test("a row has median and range of each arm, and how it compares with the first
   ]);
   expect(row?.versus).toEqual([
     { arm: "zookeeper", ratio: expect.closeTo(20, 6), noise: expect.closeTo(0.02, 6), rounds: 3, verdict: "worse" },
+  ]);
+});
+
+test("a ratio is the quotient of the medians, and its direction agrees with the result", () => {
+  const rounds = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 1, maxLength: 8 });
+  fc.assert(
+    fc.property(rounds, rounds, (raft, zookeeper) => {
+      const [row] = summaryOf(measured("raft", raft), measured("zookeeper", zookeeper)).rows;
+      const [{ ratio = null, verdict = "open" } = {}] = row?.versus ?? [];
+      expect(ratio).toBe((row?.figures[1]?.median ?? NaN) / (row?.figures[0]?.median ?? NaN));
+      expect(verdict).not.toBe((ratio ?? 1) > 1 ? "better" : "worse");
+    }),
+  );
+});
+
+test("failovers are split into four stages, and the frozen controller comes before the killed one", () => {
+  const phases = { detect: 2_000, elect: 10, load: 300, decide: 40, apply: 650 };
+  const failovers = (name: string) => measured("zookeeper", [3_000]).map((one) => ({ ...one, case: name, phases }));
+  const tables = failoverTables(summaryOf(failovers("killed"), failovers("frozen")), { profile: "equal" });
+  expect(tables.map(({ title }) => title)).toEqual([
+    "What the design decides: a node freezes",
+    "What Kontiki's port probe adds: a node is killed",
+  ]);
+  expect(tables[0]?.rows).toEqual([
+    ["controller, 1,000 partitions", "ZooKeeper", "2 s", "10 ms", "300 ms", "690 ms", "3 s"],
   ]);
 });
 

@@ -84,6 +84,8 @@ export class Candidate {
     const isLive = (): boolean => this.client() === client;
     const controller = await whoControls(client);
     if (controller === undefined || !isLive()) return RETRY_MS;
+    if (controller === null && this.controller !== null)
+      this.world.logger.info({ event: "controller-missing" }, "no active controller: starting an election");
     this.controller = controller;
     if (controller === nodeId && this.active !== null) return null;
     if (controller !== null && controller !== nodeId) {

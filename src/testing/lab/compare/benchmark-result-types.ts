@@ -31,6 +31,8 @@ export const FAULT_ARMS: readonly FaultArm[] = ["raft", "raft-separate", "zookee
 export const METRICS = [
   { id: "controller-failover", title: "Controller failover", unit: "ms", better: "less" },
   { id: "leader-failover", title: "Leader failover, first acknowledged record", unit: "ms", better: "less" },
+  { id: "controlled-shutdown", title: "Controlled shutdown of a broker", unit: "ms", better: "less" },
+  { id: "broker-restart", title: "Broker restart, until unfenced", unit: "ms", better: "less" },
   { id: "propagation", title: "From the commit until all brokers have applied it", unit: "ms", better: "less" },
   { id: "create-topics", title: "1,000 topics of 3 partitions created", unit: "ms", better: "less" },
   { id: "isr-changes", title: "ISR changes", unit: "1/s", better: "more" },

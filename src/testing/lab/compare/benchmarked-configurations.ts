@@ -65,6 +65,8 @@ export interface Profile {
   readonly leaseMs: (arm: Arm) => number;
   /** The timeout after which a quorum or an ensemble replaces an unresponsive leader. */
   readonly leaderMs: (arm: Arm) => number;
+  /** `controller.quorum.election.timeout.ms`. A follower waits half as long for an unresponsive leader. */
+  readonly electionMs: number;
   /** ZooKeeper limits sessions to 2 to 20 ticks. */
   readonly tickMs: number;
   /** The maximum number of in-flight ZooKeeper requests. */
@@ -72,10 +74,11 @@ export interface Profile {
 }
 
 export const PROFILES: { readonly [name in ProfileName]: Profile } = {
-  equal: { leaseMs: () => 2_000, leaderMs: () => 2_000, tickMs: 500, inFlightMax: 128 },
+  equal: { leaseMs: () => 2_000, leaderMs: () => 2_000, electionMs: 4_000, tickMs: 500, inFlightMax: 128 },
   shipped: {
     leaseMs: (arm) => (arm === "raft" ? 3_000 : 18_000),
     leaderMs: (arm) => (arm === "raft" ? 1_000 : 10_000),
+    electionMs: 1_000,
     tickMs: 2_000,
     inFlightMax: 10,
   },
@@ -91,7 +94,7 @@ export function leaseSettings(arm: Arm, profile: Profile): ReadonlyMap<string, s
       ...always,
       ["broker.session.timeout.ms", String(leaseMs)],
       ["broker.heartbeat.interval.ms", "500"],
-      ["controller.quorum.election.timeout.ms", String(profile.leaderMs(arm))],
+      ["controller.quorum.election.timeout.ms", String(profile.electionMs)],
     ]);
   return new Map([
     ...always,

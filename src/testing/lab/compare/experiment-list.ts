@@ -11,16 +11,20 @@ import { footprint, powerLoss, restarts } from "./experiments/footprint-and-rest
 import type { Experiment } from "./experiment-context.js";
 import type { Profile } from "./benchmarked-configurations.js";
 
-/** Small partition counts are quick to test, so each is measured twice per round. */
-const SMALL: readonly number[] = [100, 100, 1_000, 1_000];
 /** The partition count for runs with a disabled feature: large enough to show a clear gap, but quick to create. */
 const CAUSES_SIZE = 20_000;
+const SIZES = { usual: [100, 1_000, 5_000], full: [100, 1_000, CAUSES_SIZE, 50_000] };
 
 /**
  * Experiments that create much metadata run last. ZooKeeper is shared between experiments, so leftover data would
  * inflate its memory use and restart time, whereas each Raft cluster starts empty.
  */
-export function experiments(isFull: boolean, profile: Profile, isRepeated = false): readonly Experiment[] {
+export function experiments(
+  isFull: boolean,
+  profile: Profile,
+  isRepeated = false,
+  sizes: readonly number[] = isFull ? SIZES.full : SIZES.usual,
+): readonly Experiment[] {
   const leaseMs = profile.leaseMs("zookeeper");
   const leaders = leaderFailover(leaseMs);
   const eachOnce = (faults: readonly Fault[]) => faults.map((fault) => ({ ...underFault(fault, profile), rounds: 1 }));
@@ -34,8 +38,8 @@ export function experiments(isFull: boolean, profile: Profile, isRepeated = fals
       splitBrain(leaseMs),
       metadataLoad([1, 64]),
       {
-        ...controllerFailover([...SMALL, 5_000, 20_000, 50_000]),
-        forNoise: controllerFailover([100, 1_000, 5_000, CAUSES_SIZE]),
+        ...controllerFailover(sizes),
+        forNoise: controllerFailover([100, CAUSES_SIZE]),
         forCauses: controllerFailover([CAUSES_SIZE]),
       },
     ];
@@ -47,7 +51,7 @@ export function experiments(isFull: boolean, profile: Profile, isRepeated = fals
     ...eachOnce([...cutsOf("both ways"), ...SERVICE_FAULTS]),
     once(splitBrain(leaseMs)),
     metadataLoad([64]),
-    controllerFailover([100, 1_000, 5_000]),
+    controllerFailover(sizes),
   ];
 }
 

@@ -25,6 +25,8 @@ export interface Wanted {
   readonly faults?: readonly Fault[];
   /** The number of controller kills per round, each in a small cluster. */
   readonly kills?: number;
+  /** The partition counts for failovers, shutdowns and restarts, ascending. */
+  readonly sizes?: readonly number[];
 }
 
 /** The experiments of one turn share a coordination service. */
@@ -41,7 +43,7 @@ export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[
   const chosen = chosenExperiments(wanted, profile);
   const isWanted = (experiment: Experiment): boolean =>
     metrics === null ? chosen.length === 0 : experiment.metrics.some((metric) => metrics.includes(metric));
-  const all = [...chosen, ...experiments(isFull, profile, isRepeated).filter(isWanted)];
+  const all = [...chosen, ...experiments(isFull, profile, isRepeated, wanted.sizes).filter(isWanted)];
   const arms = wanted.arms.filter((arm) => arm !== "raft-separate");
   const shares: readonly (readonly [readonly Configuration[], readonly Experiment[]])[] = [
     [configurations(wanted.arms), all],

@@ -10,7 +10,7 @@ export interface LoggedEvent {
 }
 
 /**
- * `no-leader` means that a Raft controller lost its leader. `leads` means that it was elected, but may still be loading
+ * `no-leader` means that a node noticed the loss of the controller. `leads` means that it was elected, but may still be loading
  * metadata.
  */
 export type LoggedName = "no-leader" | "leads" | (typeof BY_NAME)[number];
@@ -45,6 +45,7 @@ export function readEvent(line: string, node: number, machineMsOf: (wallMs: numb
 function nameOf(fields: { readonly [name: string]: unknown }): LoggedName | null {
   const named = BY_NAME.find((one) => one === fields["event"]);
   if (named !== undefined) return named;
+  if (fields["event"] === "controller-missing") return "no-leader";
   if (fields["ready"] === true && fields["self"] === true) return "leads";
   return fields["leader"] === null && fields["ready"] === false ? "no-leader" : null;
 }

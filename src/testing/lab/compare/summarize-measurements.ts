@@ -99,8 +99,11 @@ function versusOf(metric: Metric, base: Figures, one: Figures, noise: readonly n
     return { arm, ratio, noise: 0, rounds, verdict: verdictOf(metric, outcome) };
   }
   const { outcome, ...found } = compare(base.samples, one.samples, noise, scatter);
-  const decided = outcome === "alike" ? byRanges(base, one, rounds) : outcome;
-  return { arm, ...found, rounds, verdict: verdictOf(metric, decided) };
+  // The rounds decide whether a difference is significant, but readers must be able to check the ratio.
+  const ratio = found.ratio === null ? null : one.median / base.median;
+  const isConsistent = outcome === "open" || outcome === (one.median > base.median ? "more" : "less");
+  const decided = isConsistent ? outcome : byRanges(base, one, rounds);
+  return { arm, ...found, ratio, rounds, verdict: verdictOf(metric, decided) };
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Renders the comparison for a terminal: conclusions, metrics, causes of gaps, and faults. The output is plain text of
+ * Renders the comparison for a terminal: failovers, metrics, causes of gaps, and faults. The output is plain text of
  * at most 120 columns, so that it can be piped and pasted.
  *
  *                                          RAFT  ZOOKEEPER  ZOOKEEPER IS
@@ -12,15 +12,26 @@ import { listed } from "../../../platform/format/lists.js";
 import { type Cell, table } from "../../../platform/base/terminal-table.js";
 import { wrapped } from "../../../platform/base/word-wrap.js";
 import type { Conditions, FaultArm, FaultOutcome, Results } from "./benchmark-result-types.js";
-import { DECIDING_ROUNDS, measuredArms, summarize, type Summary } from "./summarize-measurements.js";
+import { measuredArms, summarize, type Summary } from "./summarize-measurements.js";
 import type { Row } from "./summary/metric-comparison-row.js";
 import { type Cause, causeText, placeText } from "./summary/performance-gap-attribution.js";
+import { explainDifferences } from "./summary/explain-differences.js";
+import { failoverTables, STAGES_LEGEND } from "./summary/failover-tables.js";
 import { conclusionsOf } from "./summary/conclusions.js";
 import { faultArms, gapsMs, gapTexts, worstOutcome } from "./summary/worst-fault-outcome.js";
-import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/format-values-and-labels.js";
+import {
+  ARM_NAMES,
+  caseText,
+  rangeText,
+  valueText,
+  VERSUS_LEGEND,
+  versusText,
+} from "./summary/format-values-and-labels.js";
 
 const WIDTH = 120;
 const LABEL_WIDTH = 36;
+const NEXT_STEPS = `For a report with charts and the method, add --report compare.html.
+To watch both failovers side by side, run "kontiki compare --watch".`;
 
 export function summaryTable(results: Results): string {
   const summary = summarize(results);
@@ -29,27 +40,47 @@ export function summaryTable(results: Results): string {
     conclusionsOf(results, summary)
       .flatMap((sentence) => wrapped(sentence, WIDTH))
       .join("\n"),
+    failoversText(summary, results.conditions),
     metricsTable(summary),
+    differencesText(summary),
     causesText(summary.causes),
     faultsTable(results.faults),
     results.conditions.notes
       .flatMap((note) => wrapped(`Note: ${note}`, WIDTH - 2).map((line, i) => (i === 0 ? line : `  ${line}`)))
       .join("\n"),
+    NEXT_STEPS,
   ];
   const text = parts.filter((part) => part !== "").join("\n\n");
   // Names from an untrusted results file may contain control characters.
   return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, "\ufffd");
 }
 
-function conditionsText(
-  { profile, rounds, disk, othersCores, machine }: Conditions,
-  arms: readonly FaultArm[],
-): string {
+function conditionsText(conditions: Conditions, arms: readonly FaultArm[]): string {
+  const { profile, rounds, disk, othersCores, machine, leases } = conditions;
   const names = listed(arms.map((arm) => ARM_NAMES[arm]));
-  const turns = rounds === 1 ? "one round" : `${rounds} rounds in turn`;
-  const leases = profile === "equal" ? "equal leases" : "timeouts as shipped";
-  const load = othersCores >= 0.1 ? `, other programs used ${othersCores.toFixed(1)} cores` : "";
-  return `${names}: ${turns}, ${leases}, ${machine.cores} cores${load}, a synced write takes ${measuredDurationText(disk.p50Ms)}`;
+  const turns = rounds === 1 ? "one round" : `${rounds} alternating rounds`;
+  const sessions = listed([...new Set(leases.map(({ negotiatedMs }) => measuredDurationText(negotiatedMs)))]);
+  const timeouts = profile === "equal" ? `a session timeout of ${sessions}` : "default timeouts";
+  const load = othersCores >= 0.1 ? `, of which other programs used ${othersCores.toFixed(1)}` : "";
+  const design = arms.includes("zookeeper-design")
+    ? ` ${ARM_NAMES["zookeeper-design"]} is ZooKeeper mode with Kontiki's built-in ZooKeeper server, which needs no Java.`
+    : "";
+  return `${names}: ${turns} with ${timeouts}, on ${machine.cores} cores${load}. An fsync takes ${measuredDurationText(disk.p50Ms)}.${design}`;
+}
+
+function failoversText(summary: Summary, conditions: Conditions): string {
+  const tables = failoverTables(summary, conditions).map(({ title, explanation, head, rows }) => {
+    const lines = rows.map((row) => row.map((text, i): Cell => (i < 2 ? text : { figure: text })));
+    return [title, ...wrapped(explanation, WIDTH), table(head.map(upper), lines)].join("\n");
+  });
+  return tables.length === 0 ? "" : [...tables, wrapped(STAGES_LEGEND, WIDTH).join("\n")].join("\n\n");
+}
+
+function differencesText(summary: Summary): string {
+  const lines = explainDifferences(summary).flatMap(({ titles, cause }) =>
+    wrapped(`${titles}: ${cause}.`, WIDTH - 4).map((line, i) => `${i === 0 ? "  " : "    "}${line}`),
+  );
+  return lines.length === 0 ? "" : ["Why they differ:", ...lines].join("\n");
 }
 
 // ---- metrics
@@ -74,7 +105,7 @@ function metricsTable(summary: Summary): string {
   return [table(head, lines), ...wrapped(LEGEND, WIDTH)].join("\n");
 }
 
-const LEGEND = `Medians, with the minimum and maximum of all rounds below. Overlapping ranges can be a tie; ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds.`;
+const LEGEND = `Medians, with the minimum and maximum of all rounds below. ${VERSUS_LEGEND}`;
 
 /** Returns the row of ranges, or no row if each arm had the same value in all rounds. */
 function rangeCells({ figures, metric }: Row, { arms }: Summary): readonly (readonly Cell[])[] {
@@ -92,7 +123,7 @@ function cells(row: Row, { arms, compared }: Summary): readonly Cell[] {
   });
   const verdicts = compared.map((arm) => {
     const one = row.versus.find((versus) => versus.arm === arm);
-    return one === undefined ? "-" : versusText(one);
+    return one === undefined ? "-" : versusText(one, row.metric);
   });
   return [...values, ...verdicts];
 }

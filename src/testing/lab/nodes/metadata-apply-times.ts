@@ -64,6 +64,11 @@ export class ApplyTimes {
     return this.#await(withinMs, () => this.#counts.find((one) => one.topics >= topics)?.atMs);
   }
 
+  /** Returns the time of the first applied batch after which `isDone` holds. */
+  when(isDone: () => boolean, withinMs: number): Promise<number | null> {
+    return this.#await(withinMs, () => (isDone() ? this.nowMs() : undefined));
+  }
+
   async #await(withinMs: number, find: () => number | undefined): Promise<number | null> {
     const untilMs = this.world.clock.nowMs() + withinMs;
     for (;;) {

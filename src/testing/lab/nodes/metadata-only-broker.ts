@@ -8,10 +8,11 @@
  * Methods take and return plain data, because another process calls them. Times come from `machineMs`, a clock that all
  * processes on the machine share.
  */
-import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import { type NodeId, nodeId as toNodeId } from "../../../platform/base/branded-id-types.js";
 import type { AdminCommand, AdminReply } from "../../../controller/coordination/admin-command-types.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { brokerReport, type ReportScope } from "../../../controller/coordination/quorum-status-report.js";
+import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import type { World } from "../../../platform/world/side-effects-interface.js";
 import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-change-generator.js";
 import { ApplyTimes } from "./metadata-apply-times.js";
@@ -44,6 +45,8 @@ export interface MetadataNodeParts {
 export class MetadataNode {
   readonly #seen: ApplyTimes;
   #accepted: readonly string[] | null = null;
+  /** The partitions of `watchLeaders` whose leader has not changed yet. */
+  #watched: PartitionImage[] = [];
 
   /** @param parts the node's dependencies. `parts.coordination` must not have been started yet. */
   constructor(
@@ -207,6 +210,39 @@ export class MetadataNode {
     return this.#seen.partition(name, partitionEpoch, withinMs);
   }
 
+  /** Notes the replicated partitions that a broker leads, for `leadersMoved`. */
+  async watchLeaders({ of }: { readonly of: number }): Promise<void> {
+    this.#watched = [...ledBy(this.parts.coordination.image, toNodeId(of), isReplicated)];
+  }
+
+  /** Returns when this node knew a new leader for each watched partition, or null on timeout. */
+  leadersMoved({ withinMs }: { readonly withinMs: number }): Promise<number | null> {
+    const hasMoved = ({ topicId, index, leader }: PartitionImage) =>
+      (this.parts.coordination.image.topicById(topicId)?.partition(index)?.leader ?? leader) !== leader;
+    return this.#seen.when(() => {
+      for (let last = this.#watched.at(-1); last !== undefined && hasMoved(last); last = this.#watched.at(-1))
+        this.#watched.pop();
+      return this.#watched.length === 0;
+    }, withinMs);
+  }
+
+  /** Whether every replicated partition has a full ISR and its preferred leader. */
+  async isBalanced(): Promise<boolean> {
+    const { image } = this.parts.coordination;
+    const isOff = ({ leader, replicas, isr }: PartitionImage) => leader !== replicas[0] || isr.length < replicas.length;
+    return image.brokers().every(({ id }) => ledBy(image, id, isOff, 1).length === 0);
+  }
+
+  /** Resolves when the controller has moved leadership off this node. */
+  async shutDown({ withinMs }: { readonly withinMs: number }): Promise<void> {
+    await this.parts.coordination.shutdown.leave({ waitMs: 0, moveMs: withinMs });
+  }
+
+  /** Ends the session, as a broker does before it exits. */
+  close(): Promise<void> {
+    return this.parts.coordination.close();
+  }
+
   async electPreferred(): Promise<void> {
     await this.parts.coordination.admin(
       { kind: "elect-leaders", type: "preferred", partitions: null },
@@ -270,6 +306,8 @@ const HAPPENED: ReadonlySet<string> = new Set(["NONE", "TOPIC_ALREADY_EXISTS"]);
 function isDone({ error, results }: AdminReply): boolean {
   return error === null && results.every((one) => HAPPENED.has(one.error));
 }
+
+const isReplicated = ({ replicas }: PartitionImage): boolean => replicas.length > 1;
 
 function newTopic(name: string, partitions: number, replicationFactor: number) {
   return { name, partitions, replicationFactor, assignments: [], configs: [] };

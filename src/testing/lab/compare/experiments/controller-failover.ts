@@ -1,8 +1,21 @@
-/** Kills the active controller, and measures the time until its successor's first change is applied by all brokers. */
+/**
+ * Freezes and kills the active controller, and measures the time until all brokers have applied its successor's first
+ * change and know the new leaders of its partitions. In between, it shuts down and restarts another broker.
+ */
+import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { inTurn, measured, rounded, type Experiment, type Found, type Trial } from "../experiment-context.js";
 import type { MetadataCluster } from "../metadata-only-cluster.js";
 import type { Timeline } from "../benchmark-result-types.js";
-import { fill, nextController, probeName, restore, withMetadataCluster } from "./metadata-helpers.js";
+import {
+  failController,
+  fill,
+  probeName,
+  restore,
+  restoreLeaders,
+  TIMEOUT_MS,
+  watchLeaders,
+  withMetadataCluster,
+} from "./metadata-helpers.js";
 import { look, recordedFailover } from "./capture-failover-snapshots.js";
 
 /** Partitions created in a second, roughly. */
@@ -10,21 +23,30 @@ const CREATED_PER_SECOND = 1_000;
 const SMALL_PARTITIONS = 100;
 const KILLS: readonly string[] = ["killed", "killed after a failover"];
 
-/** @param sizes the partition counts to test, ascending. A repeated count is measured again. */
+/**
+ * Each size has a new cluster, which is frozen first, because Raft mode extends its timeouts after a failover.
+ * @param sizes the partition counts to test, ascending
+ */
 export function controllerFailover(sizes: readonly number[]): Experiment {
+  const atSize = async (trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> => {
+    await fill(cluster, partitions);
+    const steps = [freeze, restartBroker, kill];
+    return inTurn(steps, async (step) => {
+      await restore(cluster);
+      return step(trial, cluster, partitions);
+    });
+  };
   return {
     title: "controller failover",
-    metrics: ["controller-failover"],
-    seconds: 3 + 6 * sizes.length + (sizes.at(-1) ?? 0) / CREATED_PER_SECOND,
-    run: (trial) =>
-      withMetadataCluster(trial, async (cluster) => {
-        const found = await inTurn([...sizes.entries()], async ([i, partitions]) => {
-          await restore(cluster);
-          await fill(cluster, partitions);
-          return failOver(trial, cluster, partitions, probeName("failover", i));
-        });
-        return { ...found, timelines: (found.timelines ?? []).slice(-1) };
-      }),
+    metrics: ["controller-failover", "controlled-shutdown", "broker-restart"],
+    seconds: sizes.reduce((sum, partitions) => sum + 12 + partitions / CREATED_PER_SECOND, 0),
+    run: async (trial) => {
+      const found = await inTurn([...sizes.entries()], ([i, partitions]) => {
+        const one = { ...trial, name: `${trial.name}-${i}` };
+        return withMetadataCluster(one, (cluster) => atSize(one, cluster, partitions));
+      });
+      return { ...found, timelines: (found.timelines ?? []).slice(-1) };
+    },
   };
 }
 
@@ -37,7 +59,7 @@ export function controllerKills(count: number): Experiment {
     await fill(cluster, SMALL_PARTITIONS);
     const { measurements, notes = [] } = await inTurn([...KILLS.entries()], async ([i, name]) => {
       await restore(cluster);
-      const found = await failOver(trial, cluster, SMALL_PARTITIONS, probeName("failover", i));
+      const found = await kill(trial, cluster, SMALL_PARTITIONS, i);
       return { measurements: found.measurements.map((one) => ({ ...one, case: name })) };
     });
     return { measurements, notes };
@@ -54,16 +76,40 @@ export function controllerKills(count: number): Experiment {
   };
 }
 
+/** A frozen process keeps its ports open, so both modes must wait for their timeout. */
+async function freeze(trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> {
+  const { victim, value, phases } = await failController(cluster, "SIGSTOP", probeName("frozen", 0));
+  await cluster.process(victim).kill();
+  return { measurements: [measured(trial, "controller-failover", value, { case: "frozen", partitions, phases })] };
+}
+
+async function restartBroker(trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> {
+  const controller = await cluster.controller();
+  const broker = cluster.ids.find((id) => id !== controller) ?? controller;
+  const { moved } = await watchLeaders(cluster, broker);
+  const stoppingMs = machineMs();
+  const [movedMs] = await Promise.all([moved, cluster.node(broker)("shutDown", { withinMs: TIMEOUT_MS })]);
+  await cluster.node(broker)("close");
+  await cluster.process(broker).kill();
+  await cluster.ready();
+  const startedMs = machineMs();
+  await cluster.restart(broker);
+  const readyMs = machineMs();
+  await restoreLeaders(cluster);
+  return {
+    measurements: [
+      measured(trial, "controlled-shutdown", movedMs - stoppingMs, { partitions }),
+      measured(trial, "broker-restart", readyMs - startedMs, { partitions }),
+    ],
+  };
+}
+
 /** The killed node is not restarted. */
-async function failOver(trial: Trial, cluster: MetadataCluster, partitions: number, name: string): Promise<Found> {
-  const victim = await cluster.controller();
-  const killed = cluster.process(victim);
+async function kill(trial: Trial, cluster: MetadataCluster, partitions: number, number = 0): Promise<Found> {
   const before = trial.round === 1 && trial.contender.without === null ? await look(cluster) : null;
-  const wallMs = trial.lab.world.clock.wallMs();
-  const faultMs = killed.signal("SIGKILL");
-  const next = await nextController(cluster, { failed: victim, faultMs, name });
-  const { client: node, value, phases } = next;
-  await killed.kill();
+  const next = await failController(cluster, "SIGKILL", probeName("failover", number));
+  const { victim, faultMs, wallMs, client: node, value, phases } = next;
+  await cluster.process(victim).kill();
   const steps = [
     { atMs: faultMs, node: victim, name: "killed" },
     ...next.events,

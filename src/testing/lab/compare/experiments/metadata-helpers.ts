@@ -1,7 +1,7 @@
 /** Helpers for experiments on metadata-only nodes. */
 import type { MetadataNode } from "../../nodes/metadata-only-broker.js";
 import { PROBE } from "../../nodes/metadata-apply-times.js";
-import type { Found, Trial } from "../experiment-context.js";
+import { type Found, type Trial, until } from "../experiment-context.js";
 import { NODES } from "../child-process-cluster.js";
 import { MetadataCluster } from "../metadata-only-cluster.js";
 import { failoverPhases } from "../failover-phases.js";
@@ -60,22 +60,33 @@ export async function applied(
   return timesOf(ids, `${name} is applied`, (id) => cluster.node(id)("topicSeen", { name, withinMs: TIMEOUT_MS }));
 }
 
+/** `moved` resolves to the time at which all other nodes knew new leaders for the partitions that `id` leads now. */
+export async function watchLeaders(cluster: MetadataCluster, id: number): Promise<{ moved: Promise<number> }> {
+  const others = cluster.running.filter((one) => one !== id);
+  await Promise.all(others.map((one) => cluster.node(one)("watchLeaders", { of: id })));
+  const times = timesOf(others, `leadership has moved off node ${id}`, (one) =>
+    cluster.node(one)("leadersMoved", { withinMs: TIMEOUT_MS }),
+  );
+  return { moved: times.then((all) => Math.max(...all)) };
+}
+
 /**
- * After the active controller fails, waits until its successor has made a change and all surviving nodes have applied
- * it.
+ * Signals the active controller's process. Waits until its successor has made a change, and all surviving nodes have
+ * applied that change and the new leaders of the failed node's partitions.
  */
-export async function nextController(
-  cluster: MetadataCluster,
-  { failed, faultMs, name }: { readonly failed: number; readonly faultMs: number; readonly name: string },
-) {
-  const others = cluster.running.filter((id) => id !== failed);
+export async function failController(cluster: MetadataCluster, signal: "SIGKILL" | "SIGSTOP", name: string) {
+  const victim = await cluster.controller();
+  const others = cluster.running.filter((id) => id !== victim);
   const [client = 0] = others;
-  const decided = await cluster.node(client)("probe", { name, withinMs: TIMEOUT_MS });
+  const { moved } = await watchLeaders(cluster, victim);
+  const wallMs = cluster.trial.lab.world.clock.wallMs();
+  const faultMs = cluster.process(victim).signal(signal);
+  const [decided, movedMs] = await Promise.all([cluster.node(client)("probe", { name, withinMs: TIMEOUT_MS }), moved]);
   if (decided === null) throw new Error(`no controller within ${TIMEOUT_MS / 1000} s`);
-  const appliedMs = Math.max(...(await applied(cluster, others, name)));
-  const events = cluster.events.filter((one) => one.node !== failed && one.atMs >= faultMs);
+  const appliedMs = Math.max(movedMs, ...(await applied(cluster, others, name)));
+  const events = cluster.events.filter((one) => one.node !== victim && one.atMs >= faultMs);
   const failover = { faultMs, events, decidedMs: decided.endedMs, appliedMs };
-  return { ...failover, ...failoverPhases(failover), client };
+  return { ...failover, ...failoverPhases(failover), client, victim, wallMs };
 }
 
 async function timesOf(
@@ -100,6 +111,15 @@ export async function restore(cluster: MetadataCluster): Promise<void> {
   const missing = cluster.ids.filter((id) => !cluster.running.includes(id));
   if (missing.length === 0) return;
   for (const id of missing) await cluster.restart(id);
+  await restoreLeaders(cluster);
+}
+
+/** Waits until all nodes have applied the result, so that it does not count toward the next measurement. */
+export async function restoreLeaders(cluster: MetadataCluster): Promise<void> {
   await Promise.all(cluster.running.map((id) => cluster.node(id)("fillIsrs")));
-  await cluster.anyNode("electPreferred");
+  await until(cluster.trial.lab.world, { withinMs: TIMEOUT_MS }, "the preferred replicas lead", async () => {
+    await cluster.anyNode("electPreferred");
+    const results = await Promise.all(cluster.running.map((id) => cluster.node(id)("isBalanced")));
+    return results.every(Boolean);
+  });
 }

@@ -4,7 +4,7 @@
  */
 import { measured, until, type Experiment, type Trial } from "../experiment-context.js";
 import type { MetadataCluster } from "../metadata-only-cluster.js";
-import { fill, nextController, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata-helpers.js";
+import { failController, fill, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata-helpers.js";
 
 const PARTITIONS = 1_000;
 const COMMANDS = 8;
@@ -14,21 +14,18 @@ const SPREAD_MS = 2_000;
 export function splitBrain(leaseMs: number): Experiment {
   return {
     title: "frozen controller",
-    metrics: ["controller-failover", "split-brain", "stale-commands"],
+    metrics: ["split-brain", "stale-commands"],
     seconds: 8 + (2 * leaseMs) / 1000,
     run: (trial) => withMetadataCluster(trial, (cluster) => freeze(trial, cluster)),
   };
 }
 
 async function freeze(trial: Trial, cluster: MetadataCluster) {
-  const partitions = PARTITIONS;
-  await fill(cluster, partitions);
+  await fill(cluster, PARTITIONS);
   const frozen = await cluster.controller();
   const names = Array.from({ length: COMMANDS }, (_, i) => probeName("stale", i));
   await cluster.node(frozen)("commandWhenWoken", { names });
-  const faultMs = cluster.process(frozen).signal("SIGSTOP");
-  const name = probeName("frozen", 0);
-  const { client, value, phases } = await nextController(cluster, { failed: frozen, faultMs, name });
+  const { client, faultMs } = await failController(cluster, "SIGSTOP", probeName("frozen", 0));
 
   const wokenMs = cluster.process(frozen).signal("SIGCONT");
   const resigned = await until(trial.lab.world, { withinMs: TIMEOUT_MS }, "the old controller resigns", () =>
@@ -42,7 +39,6 @@ async function freeze(trial: Trial, cluster: MetadataCluster) {
   );
   return {
     measurements: [
-      measured(trial, "controller-failover", value, { case: "frozen", partitions, phases }),
       measured(trial, "split-brain", Math.max(0, resigned.atMs - wokenMs), {
         case: "frozen past its lease, then woken",
       }),

@@ -33,6 +33,7 @@ export class ProbeWriter {
     readonly world: Pick<World, "clock">,
     readonly brokers: Brokers,
     readonly stream: Stream,
+    readonly nowMs: () => number = machineMs,
   ) {}
 
   start(): void {
@@ -79,7 +80,7 @@ export class ProbeWriter {
     const outcome = await Promise.race([insist(), successor]);
     isOpen = false;
     timer.cancel();
-    if (outcome === "taken") this.acknowledged.push({ sequence, atMs: machineMs(), by: leader.id });
+    if (outcome === "taken") this.acknowledged.push({ sequence, atMs: this.nowMs(), by: leader.id });
     else this.#leader = outcome;
     return outcome === "taken";
   }

@@ -11,7 +11,7 @@ import { type Markup, markup } from "./html-template-tag.js";
 const DIFFERENCES: readonly (readonly [string, string])[] = [
   [
     "Failure detection",
-    "With Raft, the controller tracks the brokers\u2019 sessions. When a connection breaks, it connects to the broker\u2019s port: a refused connection means that the process has exited. ZooKeeper treats a broken connection as a possible network problem, so a killed broker, like a frozen broker, counts as alive until its session expires.",
+    "Both designs detect a frozen or isolated node by a timeout. Kontiki\u2019s Raft mode also probes a node\u2019s port when its connection breaks: a refused connection means that the process has exited. The probe is not part of Raft, and Apache Kafka has none. With ZooKeeper, a killed broker counts as alive until its session expires.",
   ],
   [
     "State at a failover",
@@ -23,7 +23,7 @@ const DIFFERENCES: readonly (readonly [string, string])[] = [
   ],
   [
     "Updates of brokers",
-    "With Raft, brokers follow the log and read only new entries. A controller on ZooKeeper pushes changes to each broker, and sends the whole metadata to a broker that returns.",
+    "With Raft, brokers follow the log and read only new entries. A controller on ZooKeeper pushes changes to each broker, and a new controller sends all metadata. In both modes, a restarted broker downloads all metadata.",
   ],
 ];
 

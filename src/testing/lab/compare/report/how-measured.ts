@@ -17,7 +17,7 @@ export function howMeasured({ conditions }: Results): Markup {
   const facts: readonly (readonly [string, Content])[] = [
     ["Started", momentText(startedAt)],
     ["Rounds", `up to ${rounds}, with the arms in turn`],
-    ["Timeouts", profile === "equal" ? "the same lease for all arms" : "each design's defaults"],
+    ["Timeouts", profile === "equal" ? "the same for brokers and controllers in all modes" : "each design's defaults"],
     ["Leases", leases(conditions)],
     ["Machine", `${counted(machine.cores, "core")}, ${thousands(machine.memoryMb)} MB of memory, ${machine.system}`],
     [

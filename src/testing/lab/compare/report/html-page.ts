@@ -7,6 +7,7 @@ import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
 import type { Results } from "../benchmark-result-types.js";
 import { measuredArms, rowsOf, summarize, type Summary } from "../summarize-measurements.js";
 import type { Row } from "../summary/metric-comparison-row.js";
+import { failoverTables, STAGES_LEGEND } from "../summary/failover-tables.js";
 import { conclusionsOf } from "../summary/conclusions.js";
 import { ARM_NAMES, momentText } from "../summary/format-values-and-labels.js";
 import { distributionPlot } from "./failover-time-cdf-plot.js";
@@ -54,6 +55,7 @@ const DESIGN_ARM = markup`<p class="soft">\u201cZooKeeper\u2019s design\u201d is
 function sections(results: Results, summary: Summary): readonly Markup[] {
   const { faults, timelines } = results;
   return [
+    section("Failover: the design and the probe", stages(summary, results)),
     section("Controller failover", failovers(rowsOf(summary, "controller-failover"))),
     section("Leader failover", distributions(rowsOf(summary, "leader-failover"))),
     section("One failover, step by step", timelinesOf(timelines)),
@@ -77,6 +79,19 @@ ${content}</section>
 `;
 }
 
+function stages(summary: Summary, { conditions }: Results): readonly Content[] {
+  const kind = (column: number) => (column < 2 ? "case" : "number");
+  const tables = failoverTables(summary, conditions).map(
+    ({ title, explanation, head, rows }) => markup`<h3>${title}</h3>
+<p class="soft">${explanation}</p>
+<div class="scroll"><table>
+<thead><tr>${head.map((text, i) => markup`<th scope="col" class="${kind(i)}">${text}</th>`)}</tr></thead>
+<tbody>${rows.map((row) => markup`<tr>${row.map((text, i) => markup`<td class="${kind(i)}">${text}</td>`)}</tr>`)}</tbody>
+</table></div>`,
+  );
+  return tables.length === 0 ? [] : [...tables, markup`<p class="soft">${STAGES_LEGEND}</p>`];
+}
+
 function failovers(rows: readonly Row[]): readonly Content[] {
   if (rows.length === 0) return [];
   const cases = [...new Set(rows.map((row) => row.case))];
@@ -86,7 +101,7 @@ function failovers(rows: readonly Row[]): readonly Content[] {
       const sizes = rows.filter((row) => row.case === name && row.partitions !== null);
       if (sizes.length < 2) return [];
       return [
-        markup`<h3>Time until a new controller is active and all brokers have applied its first change${name === "" ? "" : `: ${name}`}</h3>
+        markup`<h3>Time until a new controller is active and all brokers know the new partition leaders${name === "" ? "" : `: ${name}`}</h3>
 <p class="soft">Each marker is a round, and lines connect the medians. Both axes are logarithmic. A horizontal line means that the number of partitions does not matter.</p>`,
         failoverPlot(sizes),
       ];

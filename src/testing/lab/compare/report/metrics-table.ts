@@ -2,13 +2,21 @@
 import type { Arm } from "../benchmark-result-types.js";
 import { DECIDING_ROUNDS, type Summary } from "../summarize-measurements.js";
 import type { Row, Versus } from "../summary/metric-comparison-row.js";
-import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/format-values-and-labels.js";
+import {
+  ARM_NAMES,
+  caseText,
+  digits,
+  rangeText,
+  valueText,
+  VERSUS_LEGEND,
+  versusText,
+} from "../summary/format-values-and-labels.js";
 import { type Markup, markup } from "./html-template-tag.js";
 
 export function metricsTable({ arms, compared, rows }: Summary): Markup {
   const base = ARM_NAMES[arms[0] ?? "raft"];
   return markup`<div class="scroll"><table>
-<caption>Median, with the minimum and maximum of all rounds below.</caption>
+<caption>Median, with the minimum and maximum of all rounds below. ${VERSUS_LEGEND}</caption>
 <thead><tr><th scope="col">Metric</th>${arms.map((arm) => markup`<th scope="col" class="number">${ARM_NAMES[arm]}</th>`)}${compared.map(
     (arm) =>
       markup`<th scope="col" class="versus">${ARM_NAMES[arm]}${arm === arms[0] ? " again" : ""}, compared with ${base}</th>`,
@@ -17,7 +25,7 @@ export function metricsTable({ arms, compared, rows }: Summary): Markup {
 ${rows.map((row, i) => [
   rows[i - 1]?.metric === row.metric ? "" : heading(row, 1 + arms.length + compared.length),
   markup`<tr><td class="case">${caseText(row) || "all"}</td>${arms.map((arm) => figuresCell(row, arm))}${compared.map(
-    (arm) => versusCell(row.versus.find((one) => one.arm === arm)),
+    (arm) => versusCell(row, arm),
   )}</tr>
 `,
 ])}</tbody></table></div>
@@ -36,9 +44,10 @@ function figuresCell({ figures, metric }: Row, arm: Arm): Markup {
   return markup`<td class="number">${valueText(one.median, metric.unit)}<small>${rangeText(one, metric.unit) || (one.samples.length === 1 ? "one round" : "always")}</small></td>`;
 }
 
-function versusCell(versus: Versus | undefined): Markup {
+function versusCell({ versus: all, metric }: Row, arm: Arm): Markup {
+  const versus = all.find((one) => one.arm === arm);
   if (versus === undefined) return markup`<td class="versus">-</td>`;
-  return markup`<td class="versus">${versusText(versus)}<small>${betweenText(versus)}</small></td>`;
+  return markup`<td class="versus">${versusText(versus, metric)}<small>${betweenText(versus)}</small></td>`;
 }
 
 /** Formats the ratio's confidence interval, inverted if the displayed factor is. Omitted with too few rounds. */

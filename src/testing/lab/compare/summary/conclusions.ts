@@ -16,20 +16,17 @@ export function conclusionsOf(results: Results, summary: Summary): readonly stri
   return [...compared, ...broken(results), ...kept(results), ...againstThemselves(summary)];
 }
 
-/** Summarizes controller failover at the largest partition count. */
+/** Summarizes controller failover at the largest partition count. Only a frozen controller shows the design alone. */
 function failover(summary: Summary): readonly string[] {
   const rows = rowsOf(summary, "controller-failover").filter(({ versus }) => versus.length > 0);
-  const row = rows.reduce<Row | undefined>(
-    (largest, one) => (largest === undefined || (one.partitions ?? 0) > (largest.partitions ?? 0) ? one : largest),
-    undefined,
-  );
+  const row = rows.findLast((one) => one.case === "frozen") ?? rows.findLast((one) => one.case === "killed");
   if (row === undefined) return tally(summary);
   const size = row.partitions === null ? "" : ` with ${thousands(row.partitions)} partitions`;
   const times = row.figures.map(({ arm, median }) => `${valueText(median, row.metric.unit)} with ${ARM_NAMES[arm]}`);
-  const sentence = `A controller failover${size} takes ${listed(times)}`;
+  const sentence = `Replacing a ${row.case} controller${size} takes ${listed(times)}`;
   const verdicts = new Set(row.versus.map(({ verdict }) => verdict));
   if (verdicts.size === 1 && verdicts.has("tie")) return [`${sentence}: a tie.`];
-  if (verdicts.has("open")) return [`${sentence}; measured in too few rounds to compare.`];
+  if (verdicts.has("open")) return [`${sentence}. More rounds are needed to tell a small difference from noise.`];
   return [`${sentence}.`, ...mainPhase(row), ...mainCause(summary.causes, row)];
 }
 
@@ -38,7 +35,7 @@ const PHASE_WORDS: { readonly [phase in Phase]: string } = {
   elect: "electing a successor",
   load: "reading the metadata",
   decide: "the first change",
-  apply: "updating the brokers",
+  apply: "moving leaders and updating the brokers",
   acknowledge: "the first record",
 };
 

@@ -37,13 +37,16 @@ export function percentText(part: number): string {
   return `${thousands(Math.round(part * 100))} %`;
 }
 
-/** Formats a comparison such as "13x worse" or "tie", or "1.3x, 2 rounds" if there are too few rounds to decide. */
-export function versusText({ ratio, rounds, verdict }: Versus): string {
+/** Formats a comparison such as "13x worse" or "tie", or "1.3x worse?" if there are too few rounds to decide. */
+export function versusText({ ratio, verdict }: Versus, { better }: Pick<Metric, "better">): string {
   if (verdict === "tie") return "tie";
   if (verdict !== "open") return ratio === null ? verdict : `${factorText(ratio)} ${verdict}`;
-  const few = rounds === 1 ? "once" : `${rounds} rounds`;
-  return ratio === null ? few : `${digits(ratio)}x, ${few}`;
+  if (ratio === null) return "?";
+  return `${factorText(ratio)} ${ratio > 1 === (better === "more") ? "better" : "worse"}?`;
 }
+
+export const VERSUS_LEGEND =
+  'A ratio is the quotient of two medians. "tie" means that the difference is within the noise, and "?" that there were too few rounds to tell it from noise.';
 
 /** Formats a ratio as a factor, inverted if it is below 1. */
 export function factorText(ratio: number): string {

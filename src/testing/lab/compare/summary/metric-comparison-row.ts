@@ -38,7 +38,7 @@ export type Verdict = "better" | "worse" | "tie" | "open";
 /** One arm, compared with the first one. */
 export interface Versus {
   readonly arm: Arm;
-  /** This arm's value divided by the first arm's, or null if either is 0. */
+  /** This arm's median divided by the first arm's, or null if any value is 0. */
   readonly ratio: number | null;
   /** The error of the ratio, 0.09 for 9 %; null if it is unknown. */
   readonly noise: number | null;
