@@ -54,6 +54,8 @@ export default {
       { text: "Tutorial", link: "/docs/start/tutorial" },
       { text: "Manual", link: "/docs/" },
       { text: "Troubleshooting", link: "/docs/operate/troubleshooting" },
+      // main.mjs adds this page after the build. With a target, the router leaves the link to the browser.
+      { text: "Raft and ZooKeeper side by side", link: "/failover.html", target: "_self" },
     ],
     sidebar: sidebar(),
     outline: [2, 3],

@@ -1,12 +1,14 @@
 /** Plays the run that `kontiki simulate --watch` has recorded. */
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { closeUp, electionsIn, roleHistoriesOf } from "../../drawings/role-history.js";
-import { faultText, isRoutine, type Step, stepsOf } from "../../drawings/playback-steps.js";
+import { faultText, isRoutine, stepsOf } from "../../drawings/playback-steps.js";
 import { timeLine } from "../../drawings/node-role-timeline.js";
 import type { Frame, Recording } from "../../../protocol/reports/simulation-recording.js";
 import { Badge, Card, Command, Empty, Loaded, Notice, Page } from "../kit/components.js";
 import { useView } from "../kit/use-polled-data.js";
 import { Figure, MomentCards, usePictureStyle } from "./diagram-renderer.js";
+import { Captions } from "./captions.js";
+import { useKeys } from "./use-keys.js";
 import { type Speed, usePlayback } from "./use-playback.js";
 
 const SPEEDS: readonly (readonly [string, Speed])[] = [
@@ -16,7 +18,6 @@ const SPEEDS: readonly (readonly [string, Speed])[] = [
   ["Real time", 1],
   ["10 times faster", 10],
 ];
-const CAPTIONS_SHOWN = 4;
 
 export function PlayerPage() {
   usePictureStyle();
@@ -122,6 +123,7 @@ function Player({ recording, first }: { recording: Recording; first: Frame }) {
         <Captions
           step={steps.findLast((one) => one.atMs <= atMs)}
           isAnnounced={!player.isPlaying || speed === "guided"}
+          start="The nodes start. Press Play, or go step by step."
         />
         <div class="row in-force">
           {inForce.length === 0 && <span class="muted">No fault is active.</span>}
@@ -148,37 +150,6 @@ function Player({ recording, first }: { recording: Recording; first: Frame }) {
       <Command text={recording.command} />
     </div>
   );
-}
-
-function Captions({ step, isAnnounced }: { step: Step | undefined; isAnnounced: boolean }) {
-  const all = step?.captions ?? [{ kind: "event", text: "The nodes start. Press Play, or go step by step." }];
-  const shown = all.filter(({ kind }, i) => i < CAPTIONS_SHOWN || kind === "violation");
-  const lessons = [...new Set(shown.flatMap(({ lesson }) => lesson ?? []))];
-  return (
-    <div class="captions" aria-live={isAnnounced ? "polite" : "off"} aria-atomic="true">
-      <p class="happened">
-        {shown.map(({ text }) => text).join(" ")}
-        {all.length > shown.length && ` And ${all.length - shown.length} more.`}
-      </p>
-      <p>{lessons.slice(0, 2).join(" ")}</p>
-    </div>
-  );
-}
-
-/** Binds keyboard shortcuts. A focused control keeps its own keys, except that arrows on the slider move by steps. */
-function useKeys(actions: { readonly [key: string]: () => void }): void {
-  useLayoutEffect(() => {
-    const onKey = (event: KeyboardEvent) => {
-      const action = actions[event.key];
-      const owners = event.key === " " ? "button, select, [type=checkbox]" : "select";
-      if (action === undefined || event.metaKey || (event.altKey && event.key.startsWith("Arrow"))) return;
-      if (event.target instanceof Element && event.target.matches(owners)) return;
-      event.preventDefault();
-      action();
-    };
-    document.addEventListener("keydown", onKey);
-    return () => document.removeEventListener("keydown", onKey);
-  });
 }
 
 function seconds(ms: number): string {
