@@ -55,9 +55,7 @@ test("the README, the manual and the plot show the committed results", async () 
 test("runs combine into rounds, a ratio divides the medians, and the warm-up does not count", async () => {
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
-  expect(files["README.md"]).toMatch(
-    /idle node \| +20 MB \| 100 MB \| 0.20 \(0.10 to 0.50\) \|\n\nMedians of 3 rounds/,
-  );
+  expect(files["README.md"]).toMatch(/idle node \| +20 MB \| 100 MB \| +Kontiki \|\n\nMedians of 3 rounds/);
   expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.20/);
   expect(files["docs/images/performance.svg"]).toBeNull();
   expect(files["docs/images/performance-ratios.svg"]).toBeNull();
@@ -80,7 +78,6 @@ test("every published ratio is the quotient of the two figures next to it", asyn
   const bench = await load();
   const files = bench.generatedFiles(bench.committedResults());
   expect(expectQuotients(files["docs/concepts/performance.md"])).toBeGreaterThan(30);
-  expect(expectQuotients(files["README.md"])).toBeGreaterThan(5);
 });
 
 test.each([
@@ -130,12 +127,29 @@ function completeRun(bench: Bench, ratio: number) {
   };
 }
 
-test.each(["0.50", "3.00"])("the README has eight rows and plots 33 ratios if all of them are %s", async (ratio) => {
+test.each([
+  ["0.50", "Kafka in 6 of 6", "Kontiki in 6 of 6"],
+  ["0.76", "neither", "neither"],
+  ["1.33", "neither", "neither"],
+  ["3.00", "Kontiki in 6 of 6", "Kafka in 6 of 6"],
+])("at a ratio of %s, the README says of throughput: %s, and of latency: %s", async (ratio, throughput, latency) => {
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([completeRun(bench, Number(ratio))]));
-  expect(expectQuotients(files["README.md"])).toBe(8);
+  expect(files["README.md"]).toMatch(new RegExp(`^\\| Producer throughput .* ${throughput} \\|$`, "m"));
+  expect(files["README.md"]).toMatch(new RegExp(`^\\| p50 latency .* ${latency} \\|$`, "m"));
   expect(files["docs/images/performance-ratios.svg"]?.split(`>${ratio}<`)).toHaveLength(33 + 1);
   expect(files["docs/images/performance-production.svg"]).toContain("lz4, 500 records/s");
+});
+
+test("the README gives the range over all cases", async () => {
+  const bench = await load();
+  const results = completeRun(bench, 2);
+  const isSlow = (row: { case: string; system: string }) =>
+    row.case === "lz4, full speed, 100 partitions" && row.system === "kontiki";
+  const rows = results.rows.map((row) => (isSlow(row) ? { ...row, value: 0.5 } : row));
+  expect(bench.generatedFiles(bench.byScenario([{ ...results, rows }]))["README.md"]).toMatch(
+    /Producer throughput +\| +0.5 to 2 MB\/s \| +1 MB\/s \| Kontiki in 5 of 6, Kafka in 1 of 6 \|/,
+  );
 });
 
 test("the README omits the synced case and the startup time if they were not measured, but no other case", async () => {
@@ -145,7 +159,7 @@ test("the README omits the synced case and the startup time if they were not mea
     const rows = results.rows.filter((row) => row.scenario !== "start" && !cases.includes(row.case));
     return bench.generatedFiles(bench.byScenario([{ ...results, rows }]))["README.md"];
   };
-  expect(expectQuotients(readmeWithout(SYNCED))).toBe(6);
+  expect(readmeWithout(SYNCED)).not.toContain("| Startup");
   expect(() => readmeWithout("10,000 records/s")).toThrow('the results of steady lack "10,000 records/s');
 });
 

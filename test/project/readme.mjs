@@ -69,7 +69,7 @@ function kindOf({ language, lines }) {
   const body = lines.join("\n");
   if (language === "ts") return "program";
   if (language === "console") return "tutorial";
-  if (lines[0] === "// node mail.mjs") return "queue";
+  if (lines[0] === "// worker.mjs") return "queue";
   if (language === "js") return "followed"; // by test/testing/kit/manual.cluster.test.ts
   if (["sh", "text", "python", "java", "go", "yaml"].includes(language)) return "shown";
   if (language === "properties" && lines[0].startsWith("# ")) return "followed"; // by docs/runbook.mjs
@@ -250,11 +250,12 @@ async function firstLines([start, write, read], count) {
   await stop(reader);
 }
 
-/** The README's queue, after the command that stands before it. */
+/** The worker of docs/develop/queues.md, after the commands that stand before it. */
 async function queue(lines) {
-  run(spoken.find((code) => code.startsWith("node dist/main.js topics create mails")));
-  writeFileSync(join(clone, "mail.mjs"), lines.join("\n").replace("localhost:9092", `localhost:${port}`));
-  const worker = launch("node mail.mjs");
+  for (const command of spoken.filter((code) => /kontiki (topics create mails --partitions 1|produce mails)$/.test(code)))
+    run(command.replace("kontiki ", "node dist/main.js "));
+  writeFileSync(join(clone, "worker.mjs"), lines.join("\n").replace("localhost:9092", `localhost:${port}`));
+  const worker = launch("node worker.mjs");
   await ready(worker, "mail to ada@example.org\n");
   await stop(worker);
 }

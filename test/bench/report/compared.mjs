@@ -1,10 +1,11 @@
 /**
- * The measured part of docs/concepts/raft-or-zookeeper.md, from the results of a comparison:
+ * Writes the results of a comparison into docs/concepts/raft-or-zookeeper.md. docs/internals/benchmarks.md has the commands.
  *
- *     kontiki compare --zookeeper auto --full --out results.json
- *     node test/bench/report/compared.mjs results.json | node test/bench/report/into-page.mjs docs/concepts/raft-or-zookeeper.md measured
+ *     node test/bench/report/compared.mjs results.json
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { replaceBlock, ROOT } from "./pages.mjs";
 import { createRequire } from "node:module";
 import { table } from "./table.mjs";
 
@@ -13,9 +14,9 @@ const { wrapped } = require("../../../dist/platform/base/word-wrap.js");
 const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
 const { listed } = require("../../../dist/platform/format/lists.js");
 const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
-const { DECIDING_ROUNDS, summarize } = require("../../../dist/testing/lab/compare/summarize-measurements.js");
+const { summarize } = require("../../../dist/testing/lab/compare/summarize-measurements.js");
 const { outcomeNotes } = require("../../../dist/testing/lab/compare/terminal-report.js");
-const { conclusionsOf } = require("../../../dist/testing/lab/compare/summary/conclusions.js");
+const { failoverTables } = require("../../../dist/testing/lab/compare/summary/failover-tables.js");
 const { faultArms } = require("../../../dist/testing/lab/compare/summary/worst-fault-outcome.js");
 const {
   ARM_NAMES,
@@ -23,6 +24,7 @@ const {
   digits,
   rangeText,
   valueText,
+  VERSUS_LEGEND,
   versusText,
 } = require("../../../dist/testing/lab/compare/summary/format-values-and-labels.js");
 
@@ -43,11 +45,13 @@ const figure = (row, arm) => {
 };
 const versus = (row, arm) => {
   const one = row.versus.find((each) => each.arm === arm);
-  return one === undefined ? "-" : versusText(one);
+  return one === undefined ? "-" : versusText(one, row.metric);
 };
+const PUBLISHED = ["controller-failover", "leader-failover", "controlled-shutdown", "broker-restart", "create-topics"]
+  .concat(["propagation", "bytes", "memory", "idle-cpu", "processes", "effort", "stale-commands"]);
 const metrics = table([
   ["", ...names, ...compared.map((arm) => `${ARM_NAMES[arm]} is`)],
-  ...rows.map((row) => [
+  ...rows.filter((row) => PUBLISHED.includes(row.metric.id)).map((row) => [
     [row.metric.title, caseText(row)].filter((one) => one !== "").join(", "),
     ...arms.map((arm) => figure(row, arm)),
     ...compared.map((arm) => versus(row, arm)),
@@ -68,16 +72,17 @@ const day = new Date(conditions.startedAt).toLocaleDateString("en-GB", {
 const software = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
 const waits = [...new Set(leases.map(({ negotiatedMs }) => durationText(negotiatedMs)))];
 const paragraphs = [
-  `Measured on ${day} with \`kontiki compare --full\`, using ${listed(software)}. The machine had ${machine.cores} cores, of which other programs used ${digits(othersCores)}. A write with fsync took ${durationText(disk.p50Ms)}, and the session timeout was ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is ZooKeeper mode with Kontiki's built-in ZooKeeper server.` : ""}`,
-  `Values are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses. A tie is reported only if the ranges overlap. Ranges that do not overlap count as a difference after at least ${DECIDING_ROUNDS} rounds.`,
+  `Measured on ${day} with ${listed(software)}. The machine had ${machine.cores} cores, of which other programs used ${digits(othersCores)}. An fsync took ${durationText(disk.p50Ms)}, and the session timeout was ${listed(waits)}. Values are medians of ${rounds} rounds, with the minimum and maximum in parentheses. ${VERSUS_LEGEND}`,
   metrics,
-  conclusionsOf(results, summary).join(" "),
-  faults.some(({ round }) => round > 1)
-    ? "The next table shows the longest write pause during each fault, as the median and the worst result of all rounds. Counts of lost records are totals over all rounds."
-    : "The next table shows the longest write pause during each fault. Each fault was measured once.",
+  "The next table shows the longest time without an acknowledged record during each fault, measured once. The coordination service is ZooKeeper, or the other voters. Where administration stops, no admin request succeeded during the fault.",
   table(outcomes, false),
-  '"Cut off" means isolated by a network partition. "Ends with the fault" means that at least one partition remained unavailable for writes until the fault ended. "Administration stops" means that admin requests did not succeed during the fault.',
 ];
 const WIDTH = 115;
 const laidOut = paragraphs.map((one) => (one.startsWith("|") ? one : wrapped(one, WIDTH).join("\n")));
-process.stdout.write(`${laidOut.join("\n\n")}\n`);
+const [design, probe] = failoverTables(summary, conditions).map(({ head, rows }) => table([head, ...rows]));
+const page = join(ROOT, "docs/concepts/raft-or-zookeeper.md");
+const blocks = Object.entries({ design, probe, measured: laidOut.join("\n\n") });
+writeFileSync(
+  page,
+  blocks.reduce((text, [name, content]) => replaceBlock(text, name, content), readFileSync(page, "utf8")),
+);

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as acksOne from "../acks-one/report.mjs";
-import { coldCases, markdown, plural, ratioOf, ratioText, roundsText } from "./markdown.mjs";
+import { coldCases, markdown, plural, ratioOf, roundsText } from "./markdown.mjs";
 import { plot } from "./plot.mjs";
 import { ratioPlot } from "./ratio-plot.mjs";
 import { byScenario, entriesOf, parseResults, systemsOf, unique } from "./results.mjs";
@@ -35,17 +35,21 @@ const PLOTTED = [
     [`${name}: CPU`, name, "CPU of the nodes"],
   ]),
 ];
-/** The rows of the README's table: title, scenario, case, metric. They are fixed, whichever system is ahead. */
+const PRODUCING = ["steady", "production"];
+/** The rows of the README's table: title, scenarios, cases, metric. Each covers all its cases, whoever is ahead. */
 const HEADLINE = [
-  ["Throughput with TLS and zstd", "production", "zstd, full speed, 12 partitions", "throughput"],
-  ["Broker CPU at that throughput", "production", "zstd, full speed, 12 partitions", "CPU of the nodes"],
-  ["p50 latency, plaintext, 500 records/s", "steady", "500 records/s", "end-to-end p50"],
-  ["p99 latency, plaintext, 10,000 records/s", "steady", "10,000 records/s", "end-to-end p99"],
-  ["p50 latency if Kafka also syncs to disk, 500 records/s", "steady", SYNCED, "end-to-end p50"],
-  ["Failover after `kill -9` of a leader", "failover-kill", "kill -9 of the leader", "gap, median"],
-  ["Memory of an idle node", "footprint", "idle, 1 partition", "memory"],
-  ["Startup of three empty nodes", "start", "three empty nodes", "first acknowledgement"],
+  ["Producer throughput", PRODUCING, /full speed/, "throughput"],
+  ["Broker CPU at full speed", PRODUCING, /full speed/, "CPU of the nodes"],
+  ["p50 latency at a fixed rate", PRODUCING, /records\/s$/, "end-to-end p50"],
+  ["p99 latency at a fixed rate", PRODUCING, /records\/s$/, "end-to-end p99"],
+  ["Broker CPU at a fixed rate", PRODUCING, /records\/s$/, "CPU of the nodes"],
+  ["Broker CPU for consumers", ["workloads"], /^Consuming/, "CPU of the nodes"],
+  ["Failover after `kill -9` of a leader", ["failover-kill"], /./, "gap, median"],
+  ["Memory of an idle node", ["footprint"], /^idle/, "memory"],
+  ["Startup", ["start"], /./, "first acknowledgement"],
 ];
+/** Smaller ratios are noise, as docs/concepts/performance.md states. */
+const NOISE = 4 / 3;
 
 export function committedResults() {
   const files = readdirSync(RESULTS).filter((name) => name.endsWith(".jsonl"));
@@ -101,15 +105,34 @@ function headlinePlot(scenarios) {
   );
 }
 
+/** Counts the cases in which each system is ahead by more than the noise. */
+function differenceText(entries) {
+  const gains = entries.map((entry) => {
+    const { value } = ratioOf(entry, "kontiki", "kafka");
+    return entry.metric === "throughput" ? value : 1 / value;
+  });
+  const wins = [
+    ["Kontiki", gains.filter((gain) => gain > NOISE).length],
+    ["Kafka", gains.filter((gain) => gain < 1 / NOISE).length],
+  ].filter(([, count]) => count > 0);
+  const texts = wins.map(([name, count]) => (gains.length === 1 ? name : `${name} in ${count} of ${gains.length}`));
+  return texts.join(", ") || "neither";
+}
+
 function headline(scenarios, hasPlot) {
-  const rows = HEADLINE.flatMap(([title, ...place]) => {
-    const entry = entryOf(scenarios, ...place);
-    if (entry === undefined) return [];
-    const figure = (system) => `${short(entry.values(system).median)} ${entry.unit}`;
-    return [[title, figure("kontiki"), figure("kafka"), ratioText(ratioOf(entry, "kontiki", "kafka"))]];
+  const rows = HEADLINE.flatMap(([title, names, cases, metric]) => {
+    const entries = names
+      .flatMap((name) => (scenarios.has(name) ? entriesOf(scenarios.get(name)) : []))
+      .filter((entry) => cases.test(entry.case) && entry.metric === metric);
+    if (entries.length === 0) return [];
+    const figure = (system) => {
+      const medians = entries.map((entry) => entry.values(system).median);
+      return `${unique([Math.min(...medians), Math.max(...medians)].map(short)).join(" to ")} ${entries[0].unit}`;
+    };
+    return [[title, figure("kontiki"), figure("kafka"), differenceText(entries)]];
   });
   if (rows.length === 0) return "No results are committed.";
-  const shown = unique(HEADLINE.map(([, scenario]) => scenario)).filter((scenario) => scenarios.has(scenario));
+  const shown = unique(HEADLINE.flatMap(([, names]) => names)).filter((scenario) => scenarios.has(scenario));
   const conditionsOf = (scenario) => {
     const results = scenarios.get(scenario);
     const jit = Math.max(0, ...coldCases(results).map(({ percent }) => Math.round(percent)));
@@ -121,7 +144,7 @@ function headline(scenarios, hasPlot) {
     return `${conditions}: ${names.map((name) => `\`${name}\``).join(", ")}.`;
   });
   return [
-    table([["", "Kontiki", "Kafka", "Kontiki / Kafka"], ...rows]),
+    table([["", "Kontiki", "Kafka", "Better by over a third"], ...rows]),
     hasPlot && `![Ratios of Kontiki to Kafka for throughput, CPU and latency in steady and production](${RATIO_PLOT})`,
     notes.join("\n"),
   ]
