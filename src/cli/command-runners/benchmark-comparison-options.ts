@@ -21,7 +21,8 @@ export interface CompareGiven {
 
 const ROUNDS = { usual: "2", full: "5-12" };
 const QUICK = { rounds: "1", metrics: ["controller-failover"], partitions: ["100", "10000"] };
-const PARTITIONS = { min: 10, max: 1_000_000 };
+const SIZED: readonly MetricId[] = ["controller-failover", "controlled-shutdown", "broker-restart"];
+const PARTITIONS = { step: 10, max: 1_000_000 };
 
 /** @throws UsageError */
 export function compareOptions(typed: CompareGiven): CompareOptions {
@@ -42,6 +43,9 @@ export function compareOptions(typed: CompareGiven): CompareOptions {
     throw new UsageError(
       "--arms: raft-separate is only used in fault benchmarks; add --faults, or remove raft-separate",
     );
+  const isSized = metrics?.some((id) => SIZED.includes(id)) ?? (given.faults ?? given.kills) === undefined;
+  if (typed.partitions !== undefined && !isSized)
+    throw new UsageError("--partitions: applies to none of the selected benchmarks; add --metrics controller-failover");
   if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
   return {
     arms,
@@ -71,8 +75,10 @@ function readFaults(names: readonly string[]): readonly Fault[] {
 
 function readSizes(texts: readonly string[]): readonly number[] {
   const sizes = texts.map((text) => (/^[1-9]\d*$/.test(text) ? Number(text) : NaN));
-  if (sizes.every((size) => size >= PARTITIONS.min && size <= PARTITIONS.max)) return sizes.sort((a, b) => a - b);
-  throw new UsageError(`--partitions: must be numbers from ${PARTITIONS.min} to ${PARTITIONS.max}, such as 100,50000`);
+  if (sizes.every((size) => size % PARTITIONS.step === 0 && size <= PARTITIONS.max)) return sizes.sort((a, b) => a - b);
+  throw new UsageError(
+    `--partitions: must be multiples of ${PARTITIONS.step} up to ${PARTITIONS.max}, such as 100,50000`,
+  );
 }
 
 function readKills(text: string): number {

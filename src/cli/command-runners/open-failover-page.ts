@@ -1,5 +1,4 @@
 /** `kontiki compare --watch`: records failovers in both modes, and puts them into a self-contained page. */
-import { pathToFileURL } from "node:url";
 import { UserError } from "../../client/cluster/errors.js";
 import { cacheDirectory } from "../../platform/host/disk/cache-directory.js";
 import {
@@ -11,8 +10,8 @@ import {
   terminalColumns,
   writeTextFile,
 } from "../../platform/host/process/args-env-stdio.js";
-import { openInBrowser } from "../../platform/host/process/open-in-browser.js";
-import { recordFailoverPairs } from "../../testing/simulator/watch/record-failover-pairs.js";
+import { fileUrl, openInBrowser } from "../../platform/host/process/open-in-browser.js";
+import { recordFailoverPairs } from "../../testing/lab/compare/record-failover-pairs.js";
 
 /** Marks the place of the data in the template that the build writes. */
 const PLACEHOLDER = "FAILOVER_PAIRS";
@@ -28,7 +27,7 @@ export async function openFailoverPage(file?: string): Promise<void> {
     path,
     template.replace(PLACEHOLDER, () => json),
   );
-  const url = pathToFileURL(path).href;
+  const url = fileUrl(path);
   print(`Watch it at ${url}\n`);
   if (file === undefined && terminalColumns() !== null) openInBrowser(url);
 }

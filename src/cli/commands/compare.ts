@@ -4,17 +4,17 @@ import type { Outputs } from "../command-runners/benchmark-comparison.js";
 import type { CompareGiven } from "../command-runners/benchmark-comparison-options.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
-const WITH_WATCH = ["watch", "report"];
+const WITH_WATCH: readonly string[] = ["watch", "report"];
 
 export function compareCommand(program: Command): void {
   program
     .command("compare")
     .summary("Benchmark Raft against ZooKeeper")
     .description(
-      "Run the same brokers alternately with a Raft quorum and with ZooKeeper, and compare failover time, metadata change latency and resource use. The default run takes about five minutes and does not require Java, because it uses Kontiki's own ZooKeeper-compatible server.",
+      "Run the same brokers alternately with a Raft quorum and with ZooKeeper, and compare failover time, metadata change latency and resource use. The default run takes about six minutes and does not require Java, because it uses Kontiki's own ZooKeeper-compatible server.",
     )
     .addOption(
-      new Option("--quick", "Measure only controller failover, shutdown and restart, in about a minute").conflicts(
+      new Option("--quick", "Measure only controller failover, shutdown and restart, in under a minute").conflicts(
         "full",
       ),
     )

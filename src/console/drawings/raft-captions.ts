@@ -85,7 +85,7 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
       `follows node ${is.leader} in term ${is.term}`,
       "The leader\u2019s entries and heartbeats keep a follower from starting an election.",
     );
-  if (is.leader === null && is.term === was.term && isDown(moment, was.leader))
+  if (is.leader === null && is.term === was.term && isVoter(moment, id) && isDown(moment, was.leader))
     return election(
       "detects that its leader has failed",
       "Kontiki adds a port probe to Raft: a refused connection means that the leader\u2019s process has exited, so followers do not wait for the election timeout.",
@@ -93,7 +93,7 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
   if (is.term > was.term)
     return election(
       `adopts the newer term ${is.term}`,
-      "Every message carries a term, and a node adopts a higher one unless it is only a pre-vote.",
+      "A node adopts a higher term, except from a pre-vote, or from a candidate while its leader is still responding.",
     );
   return [];
 }
@@ -102,6 +102,10 @@ function preVoteCause(was: RaftState, moment: RaftMoment): string {
   if (was.role === "candidate") return "has not won its election in time";
   if (was.leader === null) return "has no leader";
   return isDown(moment, was.leader) ? "has lost its leader" : "has timed out waiting for its leader";
+}
+
+function isVoter({ nodes }: RaftMoment, id: number): boolean {
+  return nodes.some((one) => one.id === id && one.isVoter);
 }
 
 function isDown({ nodes }: RaftMoment, id: number | null): boolean {

@@ -111,6 +111,17 @@ test("an entry that is replaced is told as dropped, also where the log grows", (
   ]);
 });
 
+test.each([
+  [{ role: "leader", leader: 1 }, {}, "has heard from no majority within its timeout, steps down,"],
+  [{ leader: 2 }, {}, "has timed out waiting for its leader,"],
+  [{ leader: 2 }, "down", "has lost its leader,"],
+  [{ role: "candidate" }, {}, "has not won its election in time,"],
+  [{}, {}, "has no leader,"],
+] as const)("a pre-candidate that was %j, next to %j, %s", (was, other, cause) => {
+  const [caption] = captionsOf(quorum(was, other), quorum({ role: "pre-candidate" }, other));
+  expect(caption?.text).toContain(`Node 1 ${cause} and requests pre-votes`);
+});
+
 describe("over time", () => {
   const look = (atMs: number, spans: readonly Span[] | Absence): QuorumView =>
     typeof spans === "string"

@@ -207,7 +207,7 @@ describe("fairness", () => {
   });
 
   test("a fault outlasts the slowest election and a lease after it", () => {
-    expect(ARMS.map((arm) => faultMs(PROFILES.equal, arm))).toEqual([7_000, 7_000, 7_000]);
+    expect(ARMS.map((arm) => faultMs(PROFILES.equal, arm))).toEqual([11_000, 11_000, 11_000]);
   });
 
   test("separate controllers are the voters, and no brokers", () => {
@@ -375,8 +375,9 @@ describe("the command line", () => {
       rounds: 3,
       sizes: [10, 2_000],
     });
-    for (const wrong of ["9", "1000001", "1e3", "050", "many"])
-      expect(() => compareOptions({ ...given, partitions: [wrong] })).toThrow("--partitions: must be numbers");
+    for (const wrong of ["9", "1000001", "1e3", "050", "15", "many"])
+      expect(() => compareOptions({ ...given, partitions: [wrong] })).toThrow("--partitions: must be multiples");
+    expect(() => compareOptions({ ...given, kills: "1", partitions: ["10"] })).toThrow("--metrics controller-failover");
   });
 
   test("unknown arms and metrics are refused, with those that there are", () => {

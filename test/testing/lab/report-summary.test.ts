@@ -61,7 +61,9 @@ test("a ratio is the quotient of the medians, and its direction agrees with the 
 test("failovers are split into four stages, and the frozen controller comes before the killed one", () => {
   const phases = { detect: 2_000, elect: 10, load: 300, decide: 40, apply: 650 };
   const failovers = (name: string) => measured("zookeeper", [3_000]).map((one) => ({ ...one, case: name, phases }));
-  const tables = failoverTables(summaryOf(failovers("killed"), failovers("frozen")), { profile: "equal" });
+  const summary = summaryOf(failovers("killed"), failovers("frozen"));
+  expect(failoverTables(summary, { profile: "equal" })[0]?.title).toContain("different timeouts"); // results of 0.5.0
+  const tables = failoverTables(summary, { profile: "equal", electionMs: 4_000 });
   expect(tables.map(({ title }) => title)).toEqual([
     "What the design decides: a node freezes",
     "What Kontiki's port probe adds: a node is killed",

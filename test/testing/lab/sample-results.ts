@@ -32,6 +32,7 @@ export function sampleResults(seed: number, { rounds = 6, arms = ARMS }: SampleO
     conditions: {
       startedAt: "2026-12-21T14:30:00Z",
       profile: "equal",
+      electionMs: 4_000,
       rounds,
       machine: { cores: 2, memoryMb: 24_576, system: "INVENTED, for tests" },
       disk: { p50Ms: 0.21, p99Ms: 1.9 },

@@ -13,7 +13,7 @@ const FAULTS: { readonly [fault in FailoverFault]: { readonly label: string; rea
   freeze: {
     label: "Freeze",
     lesson:
-      "A frozen node keeps its ports open, so both modes wait for the same timeout of 2 s. It runs from the last heartbeat before the fault, so chance decides which mode notices first. Raft’s new controller then gives the silent broker 200 ms more, whereas ZooKeeper has already expired its session.",
+      "A frozen node keeps its ports open, so both modes wait for the same timeout of 2 s. It runs from the last heartbeat before the fault, and ZooKeeper rounds it up to its next tick, so either mode can notice first. Raft’s new controller then gives the silent broker 200 ms more, whereas ZooKeeper has already expired its session.",
   },
   isolate: {
     label: "Isolation",
@@ -133,7 +133,7 @@ function Side(props: { name: string; failover: RecordedFailover; steps: readonly
 function stepsIn({ recording, stageEndsMs }: RecordedFailover): readonly Step[] {
   const resumed: Step = {
     atMs: stageEndsMs.at(-1) ?? 0,
-    captions: [{ kind: "event", text: "The partition’s new leader acknowledges a record." }],
+    captions: [{ kind: "event", text: "The controller has moved the partition’s leadership, and the new leader acknowledges a record." }],
   };
   return [...stepsOf(recording).filter((one) => !isRoutine(one)), resumed].sort((a, b) => a.atMs - b.atMs);
 }

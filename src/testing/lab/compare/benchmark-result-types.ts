@@ -116,21 +116,27 @@ const TIMELINE = object(
 );
 export type Timeline = Accepted<typeof TIMELINE>;
 
-const CONDITIONS = object({
-  startedAt: text,
-  profile: oneOf("equal", "shipped"),
-  rounds: amount,
-  machine: object({ cores: amount, memoryMb: amount, system: text }),
-  /** The latency of appending 200 bytes with fdatasync. */
-  disk: object({ p50Ms: amount, p99Ms: amount }),
-  /** CPU use of other programs, in cores. */
-  othersCores: amount,
-  /** By name: "node", "kontiki", "zookeeper", "java". */
-  versions: named(text),
-  /** The requested and negotiated session timeout of each arm. */
-  leases: list(object({ arm, askedMs: amount, negotiatedMs: amount })),
-  notes: list(text),
-});
+const CONDITIONS = object(
+  {
+    startedAt: text,
+    profile: oneOf("equal", "shipped"),
+    rounds: amount,
+    machine: object({ cores: amount, memoryMb: amount, system: text }),
+    /** The latency of appending 200 bytes with fdatasync. */
+    disk: object({ p50Ms: amount, p99Ms: amount }),
+    /** CPU use of other programs, in cores. */
+    othersCores: amount,
+    /** By name: "node", "kontiki", "zookeeper", "java". */
+    versions: named(text),
+    /** The requested and negotiated session timeout of each arm. */
+    leases: list(object({ arm, askedMs: amount, negotiatedMs: amount })),
+    notes: list(text),
+  },
+  {
+    /** Raft's election timeout. Results of 0.5.0 lack it: there, Raft waited half as long as ZooKeeper. */
+    electionMs: amount,
+  },
+);
 export type Conditions = Accepted<typeof CONDITIONS>;
 
 export const RESULTS = object({

@@ -10,8 +10,8 @@ export interface LoggedEvent {
 }
 
 /**
- * `no-leader` means that a node noticed the loss of the controller. `leads` means that it was elected, but may still be loading
- * metadata.
+ * `no-leader` means that a node noticed the loss of the controller. `leads` means that it was elected, but may still be
+ * loading metadata.
  */
 export type LoggedName = "no-leader" | "leads" | (typeof BY_NAME)[number];
 
@@ -22,9 +22,10 @@ const BY_NAME = [
   "broker-unfenced",
   "leader-elected",
   "node-ready",
+  "zookeeper-session-expired",
 ] as const;
 /** A cheap filter. Most log lines concern topics, and parsing them all would distort the measurement. */
-const RELEVANT = /"event":"(controller-|broker-|leader-|node-ready)|"ready":/;
+const RELEVANT = /"event":"(controller-|broker-|leader-|node-ready|zookeeper-session)|"ready":/;
 
 /** @param machineMsOf converts wall time to the machine's shared monotonic clock */
 export function readEvent(line: string, node: number, machineMsOf: (wallMs: number) => number): LoggedEvent | null {

@@ -89,6 +89,7 @@ export class Comparison {
       conditions: {
         ...known,
         profile: this.options.profile,
+        electionMs: PROFILES[this.options.profile].electionMs,
         rounds: Math.max(
           1,
           ...found.flatMap((one) => [...one.measurements, ...(one.faults ?? [])].map(({ round = 1 }) => round)),

@@ -80,7 +80,7 @@ function differencesText(summary: Summary): string {
   const lines = explainDifferences(summary).flatMap(({ titles, cause }) =>
     wrapped(`${titles}: ${cause}.`, WIDTH - 4).map((line, i) => `${i === 0 ? "  " : "    "}${line}`),
   );
-  return lines.length === 0 ? "" : ["Why they differ:", ...lines].join("\n");
+  return lines.length === 0 ? "" : ["Causes of differences beyond the noise:", ...lines].join("\n");
 }
 
 // ---- metrics

@@ -2,6 +2,7 @@
  * Freezes and kills the active controller, and measures the time until all brokers have applied its successor's first
  * change and know the new leaders of its partitions. In between, it shuts down and restarts another broker.
  */
+import { thousands } from "../../../../platform/base/plurals.js";
 import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { inTurn, measured, rounded, type Experiment, type Found, type Trial } from "../experiment-context.js";
 import type { MetadataCluster } from "../metadata-only-cluster.js";
@@ -31,10 +32,14 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
   const atSize = async (trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> => {
     await fill(cluster, partitions);
     const steps = [freeze, restartBroker, kill];
-    return inTurn(steps, async (step) => {
+    const found = await inTurn(steps, async (step) => {
       await restore(cluster);
       return step(trial, cluster, partitions);
     });
+    const notes = [...(found.notes ?? [])];
+    if (cluster.events.some(({ name }) => name === "zookeeper-session-expired"))
+      notes.push("sessions of healthy brokers expired, because the load delayed their pings; try --profile shipped");
+    return { ...found, notes: notes.map((note) => `${thousands(partitions)} partitions: ${note}`) };
   };
   return {
     title: "controller failover",
@@ -80,7 +85,12 @@ export function controllerKills(count: number): Experiment {
 async function freeze(trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> {
   const { victim, value, phases } = await failController(cluster, "SIGSTOP", probeName("frozen", 0));
   await cluster.process(victim).kill();
-  return { measurements: [measured(trial, "controller-failover", value, { case: "frozen", partitions, phases })] };
+  const { arm } = trial.contender;
+  const isExtended = arm === "raft" && (phases.detect ?? 0) > 1.25 * trial.lab.profile.electionMs;
+  return {
+    measurements: [measured(trial, "controller-failover", value, { case: "frozen", partitions, phases })],
+    notes: isExtended ? ["Raft mode had extended its timeout, because this machine was overloaded"] : [],
+  };
 }
 
 async function restartBroker(trial: Trial, cluster: MetadataCluster, partitions: number): Promise<Found> {

@@ -40,8 +40,8 @@ export function underFault(fault: Fault, profile: Profile): Experiment {
 /**
  * A fault lasts longer than the slowest election plus a session timeout, so that its end does not shorten the outage.
  */
-export function faultMs({ leaseMs, leaderMs }: Profile, arm: Arm): number {
-  return Math.max(2.5 * leaseMs(arm), 2 * leaderMs(arm) + leaseMs(arm) + 1_000);
+export function faultMs({ leaseMs, leaderMs, electionMs }: Profile, arm: Arm): number {
+  return Math.max(2.5 * leaseMs(arm), 2 * Math.max(leaderMs(arm), electionMs) + leaseMs(arm) + 1_000);
 }
 
 async function runFault(trial: Trial, written: Written, fault: Fault): Promise<FaultOutcome> {

@@ -116,8 +116,8 @@ export async function restore(cluster: MetadataCluster): Promise<void> {
 
 /** Waits until all nodes have applied the result, so that it does not count toward the next measurement. */
 export async function restoreLeaders(cluster: MetadataCluster): Promise<void> {
-  await Promise.all(cluster.running.map((id) => cluster.node(id)("fillIsrs")));
   await until(cluster.trial.lab.world, { withinMs: TIMEOUT_MS }, "the preferred replicas lead", async () => {
+    await Promise.all(cluster.running.map((id) => cluster.node(id)("fillIsrs"))); // changes can be rejected
     await cluster.anyNode("electPreferred");
     const results = await Promise.all(cluster.running.map((id) => cluster.node(id)("isBalanced")));
     return results.every(Boolean);

@@ -11,11 +11,11 @@ const HEARTBEATS = "Raft mode sends more frequent heartbeats, and ZooKeeper mode
 const SESSIONS = "ZooKeeper must start first, and the old sessions must expire or be replaced";
 
 const CAUSES: { readonly [metric in MetricId]: string } = {
-  "controller-failover": `with ZooKeeper, a new controller loads and distributes all metadata; with a frozen node, a new Raft controller waits 200 ms for it; ${PROBE}`,
+  "controller-failover": `with ZooKeeper, a new controller loads and distributes all metadata; with a frozen node, a new Raft controller waits at least 200 ms for it; ${PROBE}`,
   "leader-failover": `the timeout starts at the last heartbeat, and ZooKeeper rounds it up to its tick; ${PROBE}`,
   "controlled-shutdown": ZNODES,
   "broker-restart":
-    "a restarted broker downloads all metadata in both modes, and a Raft node also replays its controller's log",
+    "both include starting the process and fetching all metadata; a Raft node also starts its controller, which replays its log, while the ZooKeeper servers keep running",
   propagation: "a Raft node applies each change twice, as controller and as broker",
   "create-topics": ZNODES,
   "isr-changes": ZNODES,

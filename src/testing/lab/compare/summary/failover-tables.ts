@@ -23,15 +23,21 @@ const STAGE_PHASES = {
 } as const satisfies { readonly [metric in MetricId]?: readonly (readonly Phase[])[] };
 
 export const STAGES_LEGEND =
-  "Detection lasts until the failure is noticed, election until a successor has won, and loading until a new controller has the metadata. First acknowledgement lasts until a new partition leader has acknowledged a record, or until a new controller has acknowledged a change and all brokers know the new partition leaders.";
+  "Detection lasts until the failure is noticed, election until a successor has won, and loading until a new controller has the metadata. First acknowledgement lasts until a new partition leader has acknowledged a record, or until a new controller has acknowledged a change and all brokers know the new partition leaders. Each stage is a median, scaled so that the stages add up to the median total.";
 
 /** What the design decides comes first, and then what the probe adds. */
-export function failoverTables(summary: Summary, { profile }: Pick<Conditions, "profile">): readonly FailoverTable[] {
-  const timeout = profile === "equal" ? "the same timeout" : "their default timeouts, which differ";
+export function failoverTables(
+  summary: Summary,
+  { profile, electionMs }: Pick<Conditions, "profile" | "electionMs">,
+): readonly FailoverTable[] {
+  const isFair = profile === "equal" && electionMs !== undefined;
+  const timeouts = isFair
+    ? "Both modes wait for the same timeout from the last heartbeat, which ZooKeeper rounds up to its next tick."
+    : "The modes wait for different timeouts, so detection does not compare the designs.";
   return [
     {
-      title: `${profile === "equal" ? "What the design decides" : "With default timeouts"}: a node freezes`,
-      explanation: `Both modes wait for ${timeout}, counted from the last heartbeat. A new Raft controller already has the metadata, but waits 200 ms for the silent broker before it moves leaders. With ZooKeeper, a new controller reads all metadata, writes one znode per leader change, and sends all metadata to every broker.`,
+      title: `${isFair ? "What the design decides" : "With different timeouts"}: a node freezes`,
+      explanation: `${timeouts} A new Raft controller already has the metadata, but waits at least 200 ms for the silent broker before it moves leaders. With ZooKeeper, a new controller reads all metadata, writes a znode for each partition that had a replica on the node, and sends all metadata to every broker.`,
       rows: linesOf(summary, (name) => name === "frozen"),
     },
     {

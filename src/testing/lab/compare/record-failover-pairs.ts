@@ -4,16 +4,16 @@ import { nodeId } from "../../../platform/base/branded-id-types.js";
 import type { FailoverFault, FailoverPair, RecordedFailover } from "../../../protocol/reports/failover-pair.js";
 import type { Moment } from "../../../protocol/reports/quorum-view-types.js";
 import type { Frame } from "../../../protocol/reports/simulation-recording.js";
-import { leaseSettings, PROFILES } from "../../lab/compare/benchmarked-configurations.js";
-import { Brokers } from "../../lab/compare/probe/leader-search.js";
-import { type Acknowledged, firstByAnother } from "../../lab/compare/probe/outages-and-loss.js";
-import { ProbeWriter } from "../../lab/compare/probe/single-partition-producer.js";
-import { PARTS } from "../default-workload-and-invariants.js";
-import { controllerAmong } from "../find-active-controller.js";
-import type { Plan } from "../plan/plan-schema.js";
-import { type Parts, runPlan, type Watcher } from "../run-plan.js";
-import type { Run } from "../run-types.js";
-import { Recorder } from "./playback-frame-recorder.js";
+import { leaseSettings, PROFILES } from "./benchmarked-configurations.js";
+import { Brokers } from "./probe/leader-search.js";
+import { type Acknowledged, firstByAnother } from "./probe/outages-and-loss.js";
+import { ProbeWriter } from "./probe/single-partition-producer.js";
+import { PARTS } from "../../simulator/default-workload-and-invariants.js";
+import { controllerAmong } from "../../simulator/find-active-controller.js";
+import type { Plan } from "../../simulator/plan/plan-schema.js";
+import { type Parts, runPlan, type Watcher } from "../../simulator/run-plan.js";
+import type { Run } from "../../simulator/run-types.js";
+import { Recorder } from "../../simulator/watch/playback-frame-recorder.js";
 
 type Mode = "raft" | "zookeeper";
 
@@ -23,7 +23,7 @@ const FAULT_MS = 5_000;
 /** The recorded period around the fault. The fault lasts until its end. */
 const SHOWN = { fromMs: -500, untilMs: 4_000 };
 const TOPIC = "orders";
-const NODES = [1, 2, 3];
+const NODES: readonly number[] = [1, 2, 3];
 
 export async function recordFailoverPairs(): Promise<readonly FailoverPair[]> {
   const pairs: FailoverPair[] = [];
