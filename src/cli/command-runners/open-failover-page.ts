@@ -11,7 +11,7 @@ import {
   writeTextFile,
 } from "../../platform/host/process/args-env-stdio.js";
 import { fileUrl, openInBrowser } from "../../platform/host/process/open-in-browser.js";
-import { recordFailoverPairs } from "../../testing/lab/compare/record-failover-pairs.js";
+import { recordFailoverPairs } from "../simulate/record-failover-pairs.js";
 
 /** Marks the place of the data in the template that the build writes. */
 const PLACEHOLDER = "FAILOVER_PAIRS";

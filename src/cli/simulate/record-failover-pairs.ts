@@ -1,19 +1,19 @@
 /** Records the same faults with the same producer in Raft and ZooKeeper mode, for `kontiki compare --watch`. */
-import { assert } from "../../../platform/base/assert.js";
-import { nodeId } from "../../../platform/base/branded-id-types.js";
-import type { FailoverFault, FailoverPair, RecordedFailover } from "../../../protocol/reports/failover-pair.js";
-import type { Moment } from "../../../protocol/reports/quorum-view-types.js";
-import type { Frame } from "../../../protocol/reports/simulation-recording.js";
-import { leaseSettings, PROFILES } from "./benchmarked-configurations.js";
-import { Brokers } from "./probe/leader-search.js";
-import { type Acknowledged, firstByAnother } from "./probe/outages-and-loss.js";
-import { ProbeWriter } from "./probe/single-partition-producer.js";
-import { PARTS } from "../../simulator/default-workload-and-invariants.js";
-import { controllerAmong } from "../../simulator/find-active-controller.js";
-import type { Plan } from "../../simulator/plan/plan-schema.js";
-import { type Parts, runPlan, type Watcher } from "../../simulator/run-plan.js";
-import type { Run } from "../../simulator/run-types.js";
-import { Recorder } from "../../simulator/watch/playback-frame-recorder.js";
+import { assert } from "../../platform/base/assert.js";
+import { nodeId } from "../../platform/base/branded-id-types.js";
+import type { FailoverFault, FailoverPair, RecordedFailover } from "../../protocol/reports/failover-pair.js";
+import type { Moment } from "../../protocol/reports/quorum-view-types.js";
+import type { Frame } from "../../protocol/reports/simulation-recording.js";
+import { leaseSettings, PROFILES } from "../../testing/lab/compare/benchmarked-configurations.js";
+import { Brokers } from "../../testing/lab/compare/probe/leader-search.js";
+import { type Acknowledged, firstByAnother } from "../../testing/lab/compare/probe/outages-and-loss.js";
+import { ProbeWriter } from "../../testing/lab/compare/probe/single-partition-producer.js";
+import { PARTS } from "../../testing/simulator/default-workload-and-invariants.js";
+import { controllerAmong } from "../../testing/simulator/find-active-controller.js";
+import type { Plan } from "../../testing/simulator/plan/plan-schema.js";
+import { type Parts, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
+import type { Run } from "../../testing/simulator/run-types.js";
+import { Recorder } from "../../testing/simulator/watch/playback-frame-recorder.js";
 
 type Mode = "raft" | "zookeeper";
 
