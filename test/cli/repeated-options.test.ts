@@ -23,7 +23,8 @@ const LAST_WINS = `
   iterations<count> keep-within<time> keep<count> keep<dir> key-message<name> key-schema[subject]
   key-separator<text> kills<count> last<count> limit<count> map-entries<how> max-bytes<size> max-disk-usage<percent>
   max<count> mechanism<name> members<count> message<name> metrics<names> minutes<count> node-id<id> nodes<count>
-  null-marker<text> open-for<time> out<file> over<time> partitions<count> password-file<file> plan<file>
+  null-marker<text> open-for<time> out<file> over<time> partitions<count> partitions<counts> password-file<file>
+  plan<file>
   port<number> port<port> produce<size> profile<name> profile<profile> rate<rate> records<count> registry-ca<file>
   registry<url> removed-at<addresses>
   replay<file> replicas<count> report<file> request-time<percent> restart-after<time> revision<name>
