@@ -70,23 +70,33 @@ export async function watchLeaders(cluster: MetadataCluster, id: number): Promis
   return { moved: times.then((all) => Math.max(...all)) };
 }
 
-/**
- * Signals the active controller's process. Waits until its successor has made a change, and all surviving nodes have
- * applied that change and the new leaders of the failed node's partitions.
- */
+/** Signals the active controller's process, and measures the failover, including that of its partitions. */
 export async function failController(cluster: MetadataCluster, signal: "SIGKILL" | "SIGSTOP", name: string) {
   const victim = await cluster.controller();
-  const others = cluster.running.filter((id) => id !== victim);
-  const [client = 0] = others;
   const { moved } = await watchLeaders(cluster, victim);
   const wallMs = cluster.trial.lab.world.clock.wallMs();
   const faultMs = cluster.process(victim).signal(signal);
+  return { ...(await nextController(cluster, { failed: victim, faultMs, name }, moved)), victim, wallMs };
+}
+
+/**
+ * After the active controller fails, waits until its successor has made a change and all surviving nodes have applied
+ * it.
+ * @param moved from `watchLeaders`, if the failover also lasts until leadership has moved
+ */
+export async function nextController(
+  cluster: MetadataCluster,
+  { failed, faultMs, name }: { readonly failed: number; readonly faultMs: number; readonly name: string },
+  moved: Promise<number> | number = faultMs,
+) {
+  const others = cluster.running.filter((id) => id !== failed);
+  const [client = 0] = others;
   const [decided, movedMs] = await Promise.all([cluster.node(client)("probe", { name, withinMs: TIMEOUT_MS }), moved]);
   if (decided === null) throw new Error(`no controller within ${TIMEOUT_MS / 1000} s`);
   const appliedMs = Math.max(movedMs, ...(await applied(cluster, others, name)));
-  const events = cluster.events.filter((one) => one.node !== victim && one.atMs >= faultMs);
+  const events = cluster.events.filter((one) => one.node !== failed && one.atMs >= faultMs);
   const failover = { faultMs, events, decidedMs: decided.endedMs, appliedMs };
-  return { ...failover, ...failoverPhases(failover), client, victim, wallMs };
+  return { ...failover, ...failoverPhases(failover), client };
 }
 
 async function timesOf(
