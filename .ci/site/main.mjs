@@ -61,7 +61,9 @@ async function main() {
     rmSync(directory, { recursive: true });
   }
   run(process.execPath, [".ci/build/prepare.mjs", "--to-run"], { cwd: ROOT });
-  run(process.execPath, ["dist/main.js", "compare", "--watch", "--report", join(OUTPUT, "failover.html")], { cwd: ROOT });
+  run(process.execPath, ["dist/main.js", "compare", "--watch", "--report", join(OUTPUT, "failover.html")], {
+    cwd: ROOT,
+  });
   if (!values.serve) return console.log('The site is in site/. To view it, run "npm run site -- --serve".');
   const { url } = await serve(OUTPUT, Number(values.port), base);
   console.log(`Serving site/ at ${url}. Press Ctrl-C to stop.`);

@@ -252,7 +252,9 @@ async function firstLines([start, write, read], count) {
 
 /** The worker of docs/develop/queues.md, after the commands that stand before it. */
 async function queue(lines) {
-  for (const command of spoken.filter((code) => /kontiki (topics create mails --partitions 1|produce mails)$/.test(code)))
+  for (const command of spoken.filter((code) =>
+    /kontiki (topics create mails --partitions 1|produce mails)$/.test(code),
+  ))
     run(command.replace("kontiki ", "node dist/main.js "));
   writeFileSync(join(clone, "worker.mjs"), lines.join("\n").replace("localhost:9092", `localhost:${port}`));
   const worker = launch("node worker.mjs");

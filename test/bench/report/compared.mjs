@@ -47,15 +47,22 @@ const versus = (row, arm) => {
   const one = row.versus.find((each) => each.arm === arm);
   return one === undefined ? "-" : versusText(one, row.metric);
 };
-const PUBLISHED = ["controller-failover", "leader-failover", "controlled-shutdown", "broker-restart", "create-topics"]
-  .concat(["propagation", "bytes", "memory", "idle-cpu", "processes", "effort", "stale-commands"]);
+const PUBLISHED = [
+  "controller-failover",
+  "leader-failover",
+  "controlled-shutdown",
+  "broker-restart",
+  "create-topics",
+].concat(["propagation", "bytes", "memory", "idle-cpu", "processes", "effort", "stale-commands"]);
 const metrics = table([
   ["", ...names, ...compared.map((arm) => `${ARM_NAMES[arm]} is`)],
-  ...rows.filter((row) => PUBLISHED.includes(row.metric.id)).map((row) => [
-    [row.metric.title, caseText(row)].filter((one) => one !== "").join(", "),
-    ...arms.map((arm) => figure(row, arm)),
-    ...compared.map((arm) => versus(row, arm)),
-  ]),
+  ...rows
+    .filter((row) => PUBLISHED.includes(row.metric.id))
+    .map((row) => [
+      [row.metric.title, caseText(row)].filter((one) => one !== "").join(", "),
+      ...arms.map((arm) => figure(row, arm)),
+      ...compared.map((arm) => versus(row, arm)),
+    ]),
 ]);
 const outcomes = [
   ["Fault", ...faultArms(faults).map((arm) => ARM_NAMES[arm])],

@@ -133,7 +133,12 @@ function Side(props: { name: string; failover: RecordedFailover; steps: readonly
 function stepsIn({ recording, stageEndsMs }: RecordedFailover): readonly Step[] {
   const resumed: Step = {
     atMs: stageEndsMs.at(-1) ?? 0,
-    captions: [{ kind: "event", text: "The controller has moved the partition’s leadership, and the new leader acknowledges a record." }],
+    captions: [
+      {
+        kind: "event",
+        text: "The controller has moved the partition’s leadership, and the new leader acknowledges a record.",
+      },
+    ],
   };
   return [...stepsOf(recording).filter((one) => !isRoutine(one)), resumed].sort((a, b) => a.atMs - b.atMs);
 }

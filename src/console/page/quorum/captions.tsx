@@ -3,7 +3,15 @@ import type { Step } from "../../drawings/playback-steps.js";
 const CAPTIONS_SHOWN = 4;
 
 /** @param props.start the text before the first step */
-export function Captions({ step, isAnnounced, start }: { step: Step | undefined; isAnnounced: boolean; start: string }) {
+export function Captions({
+  step,
+  isAnnounced,
+  start,
+}: {
+  step: Step | undefined;
+  isAnnounced: boolean;
+  start: string;
+}) {
   const all = step?.captions ?? [{ kind: "event", text: start }];
   const shown = all.filter(({ kind }, i) => i < CAPTIONS_SHOWN || kind === "violation");
   const lessons = [...new Set(shown.flatMap(({ lesson }) => lesson ?? []))];
@@ -17,4 +25,3 @@ export function Captions({ step, isAnnounced, start }: { step: Step | undefined;
     </div>
   );
 }
-
