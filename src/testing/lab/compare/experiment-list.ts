@@ -1,5 +1,5 @@
 /**
- * The list of experiments. A quick comparison repeats the two most informative experiments and runs the others once.
+ * The list of experiments. By default, the two most informative are repeated, and the others run once.
  */
 import { controllerFailover, controllerKills } from "./experiments/controller-failover.js";
 import { cutsOf, FAULTS, SERVICE_FAULTS, type Fault } from "./experiments/fault-list.js";

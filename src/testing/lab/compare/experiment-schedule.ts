@@ -16,7 +16,7 @@ import { median } from "./summary/statistics.js";
 export interface Wanted {
   readonly arms: readonly FaultArm[];
   readonly rounds: number;
-  /** Whether a quick comparison repeats all its metric experiments instead of only the main ones. */
+  /** Whether a default comparison repeats all its metric experiments instead of only the main ones. */
   readonly isRepeated?: boolean;
   readonly isFull: boolean;
   /** The metrics to measure. Null means all, unless `faults` or `kills` is given. */

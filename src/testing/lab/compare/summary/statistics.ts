@@ -3,7 +3,7 @@
  *
  * - Arms take turns, so temporary load slows a whole round. Values are therefore paired by round, and the variation of
  *   the per-round ratios is the noise.
- * - Timing noise is multiplicative, so the analysis uses logarithms, and the reported ratio is a geometric mean.
+ * - Timing noise is multiplicative, so significance is tested on the geometric mean of those ratios.
  * - The noise is the half width of the 95 % Student's t interval around that mean. It is infinite for a single round,
  *   so one round is never significant.
  * - Two or three rounds are too few to estimate a variance, so it is pooled over all cases, sizes and arms of a metric.
