@@ -80,7 +80,8 @@ async function launch(
   await writeFileAtomically(disk, `${data}/myid`, Buffer.from(`${id}\n`));
   await writeFileAtomically(disk, `${directory}/zoo.cfg`, Buffer.from(text.join("")));
   const program = startProgram("java", [
-    ...["-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath],
+    // The maximum heap is the default of ZooKeeper's start script. A smaller one stalls with 50,000 partitions.
+    ...["-Xms256m", "-Xmx1000m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath],
     ...["org.apache.zookeeper.server.quorum.QuorumPeerMain", `${directory}/zoo.cfg`],
   ]);
   const lines: string[] = [];
