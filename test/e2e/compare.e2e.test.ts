@@ -16,7 +16,8 @@ afterEach(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Its temporary files are below `folder`. */
-const compare = (...words: readonly string[]) => launchKontiki(["compare", ...words], { env: { TMPDIR: folder } });
+const compare = (...words: readonly string[]) =>
+  launchKontiki(["compare", ...words], { env: { TMPDIR: folder, NODE_DISABLE_COMPILE_CACHE: "1" } });
 
 test("all arms have the same lease, and no command of a deposed controller counts", async () => {
   const file = join(folder, "results.json");
@@ -37,7 +38,29 @@ test("all arms have the same lease, and no command of a deposed controller count
 
   const replayed = compare("--replay", file);
   expect(await replayed.ended).toBe(0);
-  expect(replayed.printed.stdout).toContain("Stale commands accepted");
+  expect(replayed.printed.stdout).toContain("No command of an old controller was accepted");
+});
+
+test("--quick measures failover, shutdown and restart in both modes, and a failover is the sum of its stages", async () => {
+  const { printed, ended } = compare("--quick", "--partitions", "100", "--json");
+  expect(await ended, printed.stderr).toBe(0);
+  const { measurements } = JSON.parse(printed.stdout) as Results;
+  const cases = ["controller-failover frozen", "controlled-shutdown ", "broker-restart ", "controller-failover killed"];
+  expect(measurements.map((one) => `${one.arm} ${one.metric} ${one.case}`)).toEqual(
+    ["raft", "zookeeper-design"].flatMap((arm) => cases.map((one) => `${arm} ${one}`)),
+  );
+  for (const { phases, value } of measurements.filter((one) => one.metric === "controller-failover"))
+    expect(Object.values(phases ?? {}).reduce((sum, ms) => sum + ms, 0)).toBeCloseTo(value, 1);
+});
+
+test("a failed benchmark prints the other results, and exits with 1", async () => {
+  const { child, printed, ended } = compare("--arms", "raft,raft", "--rounds", "1", "--metrics", "stale-commands");
+  const pids = () => childrenOf(child.pid ?? 0);
+  await until(60_000, "its nodes run", () => pids().length >= 3);
+  for (const pid of pids()) process.kill(pid, "SIGKILL");
+  expect(await ended).toBe(1);
+  expect(printed.stderr).toContain("the results are incomplete");
+  expect(printed.stdout).toContain("No command of an old controller was accepted");
 });
 
 test("broken off, it leaves no process and no file behind", async () => {

@@ -38,9 +38,10 @@ export interface Outputs {
 const INTERRUPTED = 130;
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
-  const results = await measure(options, outputs);
+  const { results, hasFailed } = await measure(options, outputs);
   if (results === null) throw new UserError("nothing could be measured; see the notes for the cause");
   show(results, outputs);
+  if (hasFailed) throw new UserError("the results are incomplete, because a benchmark failed; see the notes");
 }
 
 export function replay(file: string, outputs: Outputs): void {
@@ -58,8 +59,11 @@ function show(results: Results, { json, report, out }: Outputs): void {
   for (const file of [out, report]) if (file !== undefined) printError(`written: ${file}\n`);
 }
 
-/** Runs the benchmarks. On Ctrl-C, prints the partial results. @returns null if there are no results */
-async function measure(options: CompareOptions, outputs: Outputs): Promise<Results | null> {
+/** Runs the benchmarks. On Ctrl-C, prints the partial results. `results` is null if there are none. */
+async function measure(
+  options: CompareOptions,
+  outputs: Outputs,
+): Promise<{ results: Results | null; hasFailed: boolean }> {
   const directory = await makeTemporaryDirectory("kontiki-compare-");
   const world = makeWorld({
     root: directory,
@@ -118,5 +122,5 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
     world.halt("done");
     await removeDirectory(directory);
   }
-  return results;
+  return { results, hasFailed: comparison.hasFailed };
 }

@@ -1,5 +1,5 @@
 /** Metadata nodes under a coordinator in memory, in simulated time. */
-import { afterEach, expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { Settings } from "../../../src/node/settings.js";
 import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-only-broker.js";
@@ -7,10 +7,9 @@ import { PROBE } from "../../../src/testing/lab/nodes/metadata-apply-times.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 import { MemoryController } from "../../controller/coordination/memory-controller.js";
 
-const sim = new LiveSimulation();
-afterEach(() => sim.close());
-
-test("creates topics, tells when they were applied, and changes ISRs of what it leads", async () => {
+async function threeNodes() {
+  const sim = new LiveSimulation();
+  onTestFinished(() => sim.close());
   const controller = new MemoryController(sim.world("controller"), new Settings(new Map()));
   let looks = 0; // a coordinator in memory answers at once: time passes by looking at it
   const machineMs = () => sim.nowMs + looks++ / 10;
@@ -40,7 +39,25 @@ test("creates topics, tells when they were applied, and changes ISRs of what it 
   const [first, second] = nodes;
   if (first === undefined || second === undefined) throw new Error("there are three nodes");
   await sim.until("all have a lease", () => nodes.every(({ coordination }) => coordination.leased));
+  return { nodes, first, second };
+}
 
+test("leadership has moved only when every partition of the watched broker has a new leader", async () => {
+  const { first, second } = await threeNodes();
+  await first.work.createTopics({ prefix: "t", count: 3, partitions: 4, replicas: 3, together: 3, inFlight: 1 });
+  await second.work.countSeen({ topics: 3, withinMs: 1_000 });
+  await second.work.watchLeaders({ of: 1 });
+  await first.work.probe({ name: `${PROBE}unrelated`, withinMs: 1_000 });
+  expect(await second.work.leadersMoved({ withinMs: 100 })).toBeNull();
+
+  const moved = second.work.leadersMoved({ withinMs: 1_000 });
+  await first.work.shutDown({ withinMs: 1_000 });
+  expect(await moved).not.toBeNull();
+  expect(await second.work.isBalanced()).toBe(false);
+});
+
+test("a node creates topics, reports when they were applied, and changes the ISRs that it leads", async () => {
+  const { nodes, first, second } = await threeNodes();
   const wanted = { prefix: "t", count: 30, partitions: 4, replicas: 3, together: 7, inFlight: 2 };
   const span = await first.work.createTopics(wanted);
   expect(await second.work.countSeen({ topics: 30, withinMs: 1_000 })).toBeGreaterThanOrEqual(span.beganMs);

@@ -29,6 +29,8 @@ export interface Found {
   readonly timelines?: readonly Timeline[];
   /** What could not be measured, and why. */
   readonly notes?: readonly string[];
+  /** Whether a step failed, so that measurements are missing. */
+  readonly hasFailed?: boolean;
 }
 
 export interface Experiment {
@@ -53,6 +55,7 @@ export function together(found: readonly Found[]): Found {
     faults: found.flatMap((one) => one.faults ?? []),
     timelines: found.flatMap((one) => one.timelines ?? []),
     notes: found.flatMap((one) => one.notes ?? []),
+    hasFailed: found.some((one) => one.hasFailed),
   };
 }
 
@@ -63,7 +66,8 @@ export async function inTurn<Step>(steps: readonly Step[], run: (step: Step) => 
     try {
       found.push(await run(step));
     } catch (error) {
-      found.push({ measurements: [], notes: [`failed at step ${i + 1} of ${steps.length}: ${reasonOf(error)}`] });
+      const note = `failed at step ${i + 1} of ${steps.length}: ${reasonOf(error)}`;
+      found.push({ measurements: [], notes: [note], hasFailed: true });
       break;
     }
   }

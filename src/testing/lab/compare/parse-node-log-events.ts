@@ -22,10 +22,9 @@ const BY_NAME = [
   "broker-unfenced",
   "leader-elected",
   "node-ready",
-  "zookeeper-session-expired",
 ] as const;
 /** A cheap filter. Most log lines concern topics, and parsing them all would distort the measurement. */
-const RELEVANT = /"event":"(controller-|broker-|leader-|node-ready|zookeeper-session)|"ready":/;
+const RELEVANT = /"event":"(controller-|broker-|leader-|node-ready)|"ready":/;
 
 /** @param machineMsOf converts wall time to the machine's shared monotonic clock */
 export function readEvent(line: string, node: number, machineMsOf: (wallMs: number) => number): LoggedEvent | null {

@@ -52,6 +52,7 @@ export class Comparison {
   #begun: (Pick<Conditions, "startedAt" | "disk"> & { readonly othersCores: () => number }) | null = null;
   #service: CoordinationService | null = null;
   #isStopped = false;
+  #hasFailed = false;
 
   /** @param directory the directory for temporary files, which the caller removes */
   constructor(
@@ -77,6 +78,11 @@ export class Comparison {
     const profile = PROFILES[options.profile];
     const lab: Lab = { world, directory, processes: this.#processes, profile };
     await this.#runAll(lab, planned({ ...options, arms }, profile));
+  }
+
+  /** Whether an experiment or a coordination service has failed. The notes give the reason. */
+  get hasFailed(): boolean {
+    return this.#hasFailed || this.#found.some((one) => one.hasFailed);
   }
 
   /** The results so far; null before the first. */
@@ -182,6 +188,7 @@ export class Comparison {
 
   #failed(what: string, error: unknown): void {
     if (this.#isStopped) return; // failures are expected after `stop` has killed the processes
+    this.#hasFailed = true;
     this.#note(`${what}: ${reasonOf(error)}`);
   }
 

@@ -23,6 +23,7 @@ import { look, recordedFailover } from "./capture-failover-snapshots.js";
 const CREATED_PER_SECOND = 1_000;
 const SMALL_PARTITIONS = 100;
 const KILLS: readonly string[] = ["killed", "killed after a failover"];
+const RESIGNED = "a healthy controller resigned, because ZooKeeper did not respond within its session timeout";
 
 /**
  * Each size has a new cluster, which is frozen first, because Raft mode extends its timeouts after a failover.
@@ -37,8 +38,8 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
       return step(trial, cluster, partitions);
     });
     const notes = [...(found.notes ?? [])];
-    if (cluster.events.some(({ name }) => name === "zookeeper-session-expired"))
-      notes.push("sessions of healthy brokers expired, because the load delayed their pings; try --profile shipped");
+    if (trial.contender.arm !== "raft" && cluster.events.some(({ name }) => name === "controller-resigned"))
+      notes.push(RESIGNED);
     return { ...found, notes: notes.map((note) => `${thousands(partitions)} partitions: ${note}`) };
   };
   return {
@@ -62,12 +63,11 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
 export function controllerKills(count: number): Experiment {
   const killTwice = async (trial: Trial, cluster: MetadataCluster): Promise<Found> => {
     await fill(cluster, SMALL_PARTITIONS);
-    const { measurements, notes = [] } = await inTurn([...KILLS.entries()], async ([i, name]) => {
+    return inTurn([...KILLS.entries()], async ([i, name]) => {
       await restore(cluster);
       const found = await kill(trial, cluster, SMALL_PARTITIONS, i);
       return { measurements: found.measurements.map((one) => ({ ...one, case: name })) };
     });
-    return { measurements, notes };
   };
   return {
     title: "controller kills",
