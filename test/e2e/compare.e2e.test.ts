@@ -63,13 +63,27 @@ test("a failed benchmark prints the other results, and exits with 1", async () =
   expect(printed.stdout).toContain("No command of an old controller was accepted");
 });
 
-test("broken off, it leaves no process and no file behind", async () => {
-  const { child, printed, ended } = compare("--arms", "raft,raft", "--metrics", "split-brain");
+test.each([
+  [["--quick", "--out", "."], 1, "cannot write .: it is a directory"],
+  [["--quick", "--report", "package.json/a.html"], 1, "its directory is a file"],
+  [["--replay", "."], 1, "is a directory, not a file"],
+  [["--replay", "a.json", "--report", "./a.json"], 2, "would overwrite the results"],
+])("%j fails before it measures", async (words, code, message) => {
+  const { printed, ended } = compare(...words);
+  expect(await ended).toBe(code);
+  expect(printed.stderr.trimEnd().split("\n")).toEqual([expect.stringContaining(message)]);
+});
+
+test("an interrupted run leaves no process or file behind, and does not save empty results", async () => {
+  const words = ["--arms", "raft,raft", "--metrics", "split-brain", "--out", join(folder, "results.json")];
+  const { child, printed, ended } = compare(...words);
   const pids = () => childrenOf(child.pid ?? 0);
   await until(60_000, "its nodes run", () => pids().length >= 3);
   const started = pids();
   child.kill("SIGINT");
   expect(await ended, printed.stderr).toBe(130);
+  expect(printed.stderr).toContain("interrupted");
+  expect(printed.stderr).not.toContain("failed");
   expect(started.filter(isAlive)).toEqual([]);
   expect(readdirSync(folder)).toEqual([]);
 });

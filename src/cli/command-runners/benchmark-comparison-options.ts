@@ -65,7 +65,7 @@ function readRounds(text: string): Pick<CompareOptions, "minRounds" | "rounds"> 
   const [, min = "0", max = min] = /^(\d{1,4})(?:-(\d{1,4}))?$/.exec(text) ?? [];
   const [minRounds, rounds] = [Number(min), Number(max)];
   if (minRounds >= 1 && rounds >= minRounds) return { minRounds, rounds };
-  throw new UsageError(`--rounds: must be a number, or a range such as ${ROUNDS.full}`);
+  throw new UsageError(`--rounds: must be a positive number, or a range such as ${ROUNDS.full}`);
 }
 
 function readFaults(names: readonly string[]): readonly Fault[] {
@@ -77,7 +77,7 @@ function readSizes(texts: readonly string[]): readonly number[] {
   const sizes = texts.map((text) => (/^[1-9]\d*$/.test(text) ? Number(text) : NaN));
   if (sizes.every((size) => size % PARTITIONS.step === 0 && size <= PARTITIONS.max)) return sizes.sort((a, b) => a - b);
   throw new UsageError(
-    `--partitions: must be multiples of ${PARTITIONS.step} up to ${PARTITIONS.max}, such as 100,50000`,
+    `--partitions: must be multiples of ${PARTITIONS.step} up to ${PARTITIONS.max}, without thousands separators, such as 100,50000`,
   );
 }
 

@@ -4,6 +4,8 @@
  */
 import { openLog } from "../../platform/host/logging/logger.js";
 import {
+  absolutePath,
+  checkWritable,
   errorColumns,
   exit,
   onStopSignal,
@@ -11,9 +13,9 @@ import {
   overwriteLine,
   print,
   printError,
-  readTextFile,
   writeTextFile,
 } from "../../platform/host/process/args-env-stdio.js";
+import { readInputFile } from "../../platform/host/disk/read-user-file.js";
 import { NO_RPC } from "../../platform/host/rpc/no-rpc.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary-directories.js";
 import { makeWorld } from "../../platform/host/create-real-world.js";
@@ -22,7 +24,7 @@ import { reportPage } from "../../testing/lab/compare/report/html-page.js";
 import { readResults } from "../../testing/lab/compare/report/read-results.js";
 import type { Results } from "../../testing/lab/compare/benchmark-result-types.js";
 import { summaryTable } from "../../testing/lab/compare/terminal-report.js";
-import { UserError, traceOf } from "../../client/cluster/errors.js";
+import { UsageError, UserError, traceOf } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/progress-line.js";
 import { noteDuring } from "../../tools/common/prompts-and-progress.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -38,6 +40,7 @@ export interface Outputs {
 const INTERRUPTED = 130;
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
+  checkOutputs(outputs);
   const { results, hasFailed } = await measure(options, outputs);
   if (results === null) throw new UserError("nothing could be measured; see the notes for the cause");
   show(results, outputs);
@@ -45,17 +48,26 @@ export async function runCompare(options: CompareOptions, outputs: Outputs): Pro
 }
 
 export function replay(file: string, outputs: Outputs): void {
-  const text = readTextFile(file);
-  if (text === null) throw new UserError(`--replay ${file}: no such file`);
-  const results = readResults(text);
+  checkOutputs(outputs, file);
+  const bytes = readInputFile(file);
+  if ("wrong" in bytes) throw new UserError(`--replay: ${bytes.wrong}`);
+  const results = readResults(new TextDecoder().decode(bytes));
   if ("wrong" in results) throw new UserError(`--replay: ${file} ${results.wrong}`);
   show(results, outputs);
 }
 
+function checkOutputs({ out, report }: Outputs, replayed?: string): void {
+  const isReport = (file?: string) =>
+    file !== undefined && report !== undefined && absolutePath(file) === absolutePath(report);
+  if (isReport(out) || isReport(replayed))
+    throw new UsageError("--report would overwrite the results: name another file");
+  for (const file of [out, report]) if (file !== undefined) checkWritable(file);
+}
+
 function show(results: Results, { json, report, out }: Outputs): void {
+  print(json ? `${JSON.stringify(results, null, 2)}\n` : `${summaryTable(results)}\n`);
   if (out !== undefined) writeTextFile(out, `${JSON.stringify(results)}\n`);
   if (report !== undefined) writeTextFile(report, reportPage(results));
-  print(json ? `${JSON.stringify(results, null, 2)}\n` : `${summaryTable(results)}\n`);
   for (const file of [out, report]) if (file !== undefined) printError(`written: ${file}\n`);
 }
 
@@ -99,6 +111,7 @@ async function measure(
       await comparison.stop();
       await removeDirectory(directory);
       if (comparison.results !== null) show(comparison.results, outputs);
+      if (code === INTERRUPTED) printError("kontiki: interrupted\n");
     } catch (error) {
       printError(`kontiki: ${String(error)}\n`); // the process ends in any case
     }

@@ -364,7 +364,7 @@ describe("the command line", () => {
       [4, 9],
     ]);
     for (const wrong of ["0", "5-3", "-1", "1.5", "many", ""])
-      expect(() => rounds(wrong)).toThrow("--rounds: must be a number, or a range such as 5-12");
+      expect(() => rounds(wrong)).toThrow("--rounds: must be a positive number, or a range such as 5-12");
   });
 
   test("--quick measures failovers once, and other options override it", () => {

@@ -3,7 +3,8 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { inspect } from "node:util";
-import { errorCode, isError } from "../../base/cross-realm-type-checks.js";
+import { errorCode, errorMessage, isError } from "../../base/cross-realm-type-checks.js";
+import { UserError } from "../../base/user-error.js";
 import { oneLine, printable } from "../../base/escape-control-characters.js";
 import { forPeople } from "../output-injection-guard.js";
 import type { LogSink } from "../logging/logger.js";
@@ -51,10 +52,25 @@ export function readTextFile(file: string): string | null {
   }
 }
 
-/** Writes a file for the user, and creates its directory if it is missing. */
+/** Writes a file for the user, and creates its directory if it is missing. @throws UserError */
 export function writeTextFile(file: string, text: string): void {
-  fs.mkdirSync(path.dirname(file), { recursive: true });
-  fs.writeFileSync(file, text);
+  toUserFile(file, () => fs.writeFileSync(file, text));
+}
+
+/** Throws what `writeTextFile` would throw, without changing the file. Call it before long work. */
+export function checkWritable(file: string): void {
+  toUserFile(file, () => fs.accessSync(fs.existsSync(file) ? file : path.dirname(file), fs.constants.W_OK));
+}
+
+function toUserFile(file: string, write: () => void): void {
+  try {
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    if (fs.statSync(file, { throwIfNoEntry: false })?.isDirectory() === true) throw new Error("it is a directory");
+    write();
+  } catch (error) {
+    const isBelowFile = ["EEXIST", "ENOTDIR"].includes(errorCode(error) ?? "");
+    throw new UserError(`cannot write ${file}: ${isBelowFile ? "its directory is a file" : errorMessage(error)}`);
+  }
 }
 
 /** Writes lines one by one, because together they may exceed the maximum string length. The directory must exist. */

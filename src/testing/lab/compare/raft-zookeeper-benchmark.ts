@@ -88,7 +88,8 @@ export class Comparison {
   /** The results so far; null before the first. */
   get results(): Results | null {
     const [found, begun] = [this.#found, this.#begun];
-    if (begun === null || found.length === 0) return null;
+    const isEmpty = found.every(({ measurements, faults = [] }) => measurements.length + faults.length === 0);
+    if (begun === null || isEmpty) return null;
     const { othersCores, ...known } = begun;
     return {
       version: 1,
@@ -187,12 +188,12 @@ export class Comparison {
   }
 
   #failed(what: string, error: unknown): void {
-    if (this.#isStopped) return; // failures are expected after `stop` has killed the processes
     this.#hasFailed = true;
     this.#note(`${what}: ${reasonOf(error)}`);
   }
 
   #note(text: string): void {
+    if (this.#isStopped) return; // failures are expected after `stop` has killed the processes
     this.#notes.push(text.slice(0, NOTE_MAX_CHARACTERS));
     this.observer.onNote(text);
   }

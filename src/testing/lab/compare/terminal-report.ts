@@ -62,8 +62,11 @@ function conditionsText(conditions: Conditions, arms: readonly FaultArm[]): stri
   const sessions = listed([...new Set(leases.map(({ negotiatedMs }) => measuredDurationText(negotiatedMs)))]);
   const timeouts = profile === "equal" ? `a session timeout of ${sessions}` : "default timeouts";
   const load = othersCores >= 0.1 ? `, of which other programs used ${othersCores.toFixed(1)}` : "";
+  const apache = arms.includes("zookeeper")
+    ? ""
+    : " Apache ZooKeeper can be slower: add --zookeeper auto to measure it.";
   const design = arms.includes("zookeeper-design")
-    ? ` ${ARM_NAMES["zookeeper-design"]} is ZooKeeper mode with Kontiki's built-in ZooKeeper server, which needs no Java.`
+    ? ` ${ARM_NAMES["zookeeper-design"]} is ZooKeeper mode with Kontiki's built-in ZooKeeper server, which needs no Java.${apache}`
     : "";
   return `${names}: ${turns} with ${timeouts}, on ${machine.cores} cores${load}. An fsync takes ${measuredDurationText(disk.p50Ms)}.${design}`;
 }
@@ -80,7 +83,7 @@ function differencesText(summary: Summary): string {
   const lines = explainDifferences(summary).flatMap(({ titles, cause }) =>
     wrapped(`${titles}: ${cause}.`, WIDTH - 4).map((line, i) => `${i === 0 ? "  " : "    "}${line}`),
   );
-  return lines.length === 0 ? "" : ["Causes of differences beyond the noise:", ...lines].join("\n");
+  return lines.length === 0 ? "" : ["Causes of the differences:", ...lines].join("\n");
 }
 
 // ---- metrics
@@ -102,10 +105,11 @@ function metricsTable(summary: Summary): string {
     const heading = isFirst ? wrapped(row.metric.title, LABEL_WIDTH).map((line) => [line]) : [];
     return [...heading, ...labelled(inCase, cells(row, summary), "  "), ...ranges];
   });
-  return [table(head, lines), ...wrapped(LEGEND, WIDTH)].join("\n");
+  const legend = rows.some((row) => rangeCells(row, summary).length > 0)
+    ? `Medians, with the minimum and maximum of all rounds below. ${VERSUS_LEGEND}`
+    : `${VERSUS_LEGEND} Add --rounds 5 to measure the noise.`;
+  return [table(head, lines), ...wrapped(legend, WIDTH)].join("\n");
 }
-
-const LEGEND = `Medians, with the minimum and maximum of all rounds below. ${VERSUS_LEGEND}`;
 
 /** Returns the row of ranges, or no row if each arm had the same value in all rounds. */
 function rangeCells({ figures, metric }: Row, { arms }: Summary): readonly (readonly Cell[])[] {

@@ -10,6 +10,9 @@ const ENSEMBLE = "the ZooKeeper servers are three more processes";
 const HEARTBEATS = "Raft mode sends more frequent heartbeats, and ZooKeeper mode has more processes";
 const SESSIONS = "ZooKeeper must start first, and the old sessions must expire or be replaced";
 
+/** If the noise is unknown, only a difference of this factor is explained. */
+const LARGE_RATIO = 1.5;
+
 const CAUSES: { readonly [metric in MetricId]: string } = {
   "controller-failover": `with ZooKeeper, a new controller loads and distributes all metadata; with a frozen node, a new Raft controller waits at least 200 ms for it; ${PROBE}`,
   "leader-failover": `the timeout starts at the last heartbeat, and ZooKeeper rounds it up to its tick; ${PROBE}`,
@@ -42,7 +45,9 @@ const CAUSES: { readonly [metric in MetricId]: string } = {
 /** One entry per cause, with the titles of the metrics that differ because of it. */
 export function explainDifferences({ arms, rows }: Summary): readonly { titles: string; cause: string }[] {
   if (arms[0] !== "raft" || arms.length < 2) return [];
-  const differs = ({ versus }: Row) => versus.some(({ verdict, ratio }) => verdict !== "tie" && ratio !== 1);
+  const isLarge = (ratio: number | null) => ratio === null || Math.max(ratio, 1 / ratio) >= LARGE_RATIO;
+  const differs = ({ versus }: Row) =>
+    versus.some(({ verdict, ratio }) => (verdict === "open" ? isLarge(ratio) : verdict !== "tie"));
   const metrics = [...new Set(rows.filter(differs).map(({ metric }) => metric))];
   return [...new Set(metrics.map(({ id }) => CAUSES[id]))].map((cause) => ({
     titles: metrics.flatMap(({ id, title }) => (CAUSES[id] === cause ? title : [])).join("; "),
