@@ -11,7 +11,7 @@ export function compareCommand(program: Command): void {
     .command("compare")
     .summary("Benchmark Raft against ZooKeeper")
     .description(
-      "Run the same brokers alternately with a Raft quorum and with ZooKeeper, and compare failover time, metadata change latency and resource use. The default run takes about six minutes and does not require Java, because it uses Kontiki's own ZooKeeper-compatible server.",
+      "Run the same brokers alternately with a Raft quorum and with ZooKeeper, and compare failover time, metadata change latency and resource use. The default run takes about ten minutes and does not require Java, because it uses Kontiki's own ZooKeeper-compatible server.",
     )
     .addOption(
       new Option("--quick", "Measure only controller failover, shutdown and restart, in under a minute").conflicts(
