@@ -2,7 +2,7 @@
 import { override } from "../src/platform/base/method-override-proxy.js";
 import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
 import { retryWhileExhausted } from "../src/platform/world/full-disk.js";
-import type { World } from "../src/platform/world/side-effects-interface.js";
+import type { World } from "../src/platform/world/world.js";
 
 export class FillingDisk {
   /** Calls that may need room. */

@@ -63,7 +63,7 @@ const BY_SYSTEM = [
 // prettier-ignore
 const PRIVILEGED = [
   { in: "real-full-disk.e2e.test.ts", name: /./, most: 4, needs: "mounts" },
-  { in: "store/local-directory-store.e2e.test.ts", name: /a full disk is named/, most: 1, needs: "mounts" },
+  { in: "store/directory-store.e2e.test.ts", name: /a full disk is named/, most: 1, needs: "mounts" },
   { in: "e2e/full-disk.e2e.test.ts", name: /^a disk filled by a producer/, most: 1, needs: "mounts" },
   { in: "start-and-stop.e2e.test.ts", name: /a node that is process 1/, most: 3, needs: "namespaces" },
   { in: "ipv6.e2e.test.ts", name: /./, most: 4, needs: "namespaces" },

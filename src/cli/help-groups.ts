@@ -3,7 +3,7 @@
  * fails a test.
  */
 import { groupBy } from "../platform/base/group-by.js";
-import { type Command, Option } from "./shared-command-helpers.js";
+import { type Command, Option } from "./command.js";
 
 const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])[] = [
   ["Run nodes:", ["dev", "revive", "node", "stop", "takeover", "zookeeper"]],

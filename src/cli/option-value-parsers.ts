@@ -53,7 +53,7 @@ export function separator(text: string): string {
 const ESCAPES: { readonly [sign: string]: string } = { t: "\t", n: "\n", r: "\r", 0: "\0" };
 
 /** Parses a start position. A time without a date means today in the local time zone. @throws UsageError */
-export const place = (text: string): StartAt => startAt(withDay(text, wallMs()));
+export const parseStart = (text: string): StartAt => startAt(withDay(text, wallMs()));
 
 /**
  * Converts a Java duration such as `PT1H30M` to `-1h30m`. An `M` before the `T` means months, which Kafka also rejects.

@@ -1,6 +1,6 @@
 /** Builds the `kontiki` program. Each command imports its implementation lazily, to keep startup fast. */
 import { commandLine, exit } from "../platform/host/process/args-env-stdio.js";
-import { Command, configureHelp, USAGE } from "./shared-command-helpers.js";
+import { Command, configureHelp, USAGE } from "./command.js";
 import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
 import { backupCommands } from "./commands/backup.js";

@@ -5,7 +5,7 @@ import { openLog } from "../platform/host/logging/logger.js";
 import { commandLine, exit, onOutputClosed, printBytes, printError } from "../platform/host/process/args-env-stdio.js";
 import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
 import { makeWorld, type HostWorld } from "../platform/host/create-real-world.js";
-import { KafkaClient, type ConnectOptions } from "../client/cluster/single-broker-client.js";
+import { KafkaClient, type ConnectOptions } from "../client/cluster/kafka-client.js";
 import type { ClientFile } from "./connect/client-config.js";
 import { openClientFile } from "./connect/apply-client-config-file.js";
 import { withPasswordRotation } from "./connect/with-password-rotation.js";

@@ -6,7 +6,7 @@
 import { backoffMs } from "../platform/base/backoff.js";
 import { addressText } from "../platform/world/host-port-format.js";
 import { tlsClientOptions, OPEN_LISTENER, type ListenerSecurity } from "../protocol/security/listener-security.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 import { isLoopback } from "./parse-addresses.js";
 import { type ProbeResult, probeListener } from "./identify-advertised-server.js";
 

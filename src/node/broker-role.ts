@@ -5,19 +5,19 @@
 import { grownMaxBytes } from "../broker/log/journal/sizing.js";
 import { TieredStorage } from "../broker/tier/tiered-storage.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
-import { Admission } from "../broker/server/delay-requests-until-ready.js";
+import { RequestAdmission } from "../broker/server/request-admission.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
 import { BrokerListener, socketBuffers } from "../broker/server/broker-listener.js";
-import { BrokerSettings } from "../broker/server/broker-settings-view.js";
+import { BrokerSettings } from "../broker/server/broker-settings.js";
 import { isRegistryOn } from "../broker/server/api-versions-extra-fields.js";
-import { AutoTopicCreation } from "../broker/server/auto-create.js";
-import { ClusterEvents } from "../broker/server/events/collect-from-all-nodes.js";
+import { AutoTopicCreation } from "../broker/server/auto-topic-creation.js";
+import { ClusterEvents } from "../broker/server/events/cluster-events.js";
 import { findTransactions, PeerTransactionVerifier } from "../broker/server/peers/transaction-verifier.js";
-import { PeerLetterProducer } from "../broker/server/peers/dead-letter-producer.js";
-import { PeerMarkers } from "../broker/server/peers/transaction-marker-sender.js";
+import { DeadLetterProducer } from "../broker/server/peers/dead-letter-producer.js";
+import { TransactionMarkerSender } from "../broker/server/peers/transaction-marker-sender.js";
 import { PeerLinks } from "../broker/server/peers/peer-links.js";
 import { PeerRepairClient } from "../broker/server/peers/peer-repair-client.js";
-import { PeerPersister } from "../broker/server/peers/share-state-persister.js";
+import { ShareStatePersister } from "../broker/server/peers/share-state-persister.js";
 import { ProducerIds } from "../broker/server/producer-ids.js";
 import { RequestTimes } from "../broker/server/request-latency-histograms.js";
 import { ClientQuotas, quotaWindows } from "../broker/server/quotas/client-quotas.js";
@@ -26,7 +26,7 @@ import { IGNORE_DYNAMIC, recoverableLimits } from "../broker/server/quotas/conne
 import { concernQuotas } from "../broker/server/quotas/stored-quotas.js";
 import { Authenticator } from "../broker/server/sasl/authenticator.js";
 import { RegistryAccess } from "../broker/server/schemas/access.js";
-import { PeerRegistry } from "../broker/server/schemas/inter-broker-registry-client.js";
+import { PeerRegistry } from "../broker/server/schemas/peer-registry.js";
 import type { BrokerServices } from "../broker/server/api-handler-dependencies.js";
 import { ClientTelemetry } from "../broker/server/telemetry/client-telemetry.js";
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
@@ -34,9 +34,9 @@ import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown
 import { GroupCoordinator } from "../broker/groups/coordinator.js";
 import type { Reserve } from "../broker/log/directory/free-space-levels.js";
 import { observeBroker } from "./metrics/broker-metrics.js";
-import { EndOffsets } from "./metrics/lag-offset-lookup.js";
+import { EndOffsetCache } from "./metrics/end-offset-cache.js";
 import type { MemoryShare } from "../platform/world/memory-budget.js";
-import { ClientMemory } from "../broker/server/memory/shared-connection-memory-pool.js";
+import { ClientMemory } from "../broker/server/memory/client-memory.js";
 import { FetchSessions } from "../broker/server/fetch/sessions.js";
 import { openLogDirectories } from "../broker/replication/log-directories.js";
 import { crashReport, forgetCrash } from "../broker/replication/report-crash.js";
@@ -47,15 +47,15 @@ import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
 import { listOf } from "../controller/metadata/parse-setting-value.js";
 import { initCodecs } from "../protocol/records/compression-codecs.js";
-import { RegisteredSchemas } from "../broker/schemas/produced-batch-schema-check.js";
+import { ProducedSchemaCheck } from "../broker/schemas/produced-schema-check.js";
 import { VERSION } from "../client/connection/version.js";
-import { RegistryRouter } from "../broker/schemas/route-requests-to-leader.js";
+import { RegistryRouter } from "../broker/schemas/registry-router.js";
 import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
 import { SharePartitions } from "../broker/share/share-partitions.js";
 import { ShareCoordinator } from "../broker/share/state/coordinator.js";
 import { TransactionCoordinator } from "../broker/transactions/coordinator.js";
 import { usableHeapBytes } from "../platform/world/memory-budget-split.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 import type { BrokerConfig } from "./config.js";
 import { watchMemory } from "./memory-budget-updater.js";
 import { AuditTrail } from "../broker/server/audit/audit-trail.js";
@@ -145,7 +145,7 @@ export async function startBroker(
     listener: config.interBrokerListener,
     tls: config.peerTls,
   });
-  const markers = new PeerMarkers(world, peers);
+  const markers = new TransactionMarkerSender(world, peers);
   const verifier = new PeerTransactionVerifier(world, {
     nodeId,
     settings,
@@ -166,18 +166,25 @@ export async function startBroker(
     tls: config.peerTls,
     verifier,
     repairClient: new PeerRepairClient(peers),
-    schemas: new RegisteredSchemas(
+    schemas: new ProducedSchemaCheck(
       world,
       () => schemas,
       () => isRegistryOn(settings),
     ),
   });
   const shareState = new ShareCoordinator(world, { replicas, coordination, settings });
-  const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
-  const producer = new PeerLetterProducer({ nodeId, coordination, replicas, links: peers });
+  const persister = new ShareStatePersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
+  const producer = new DeadLetterProducer({ nodeId, coordination, replicas, links: peers });
   const deadLetters = new DeadLetterWriter(world, { coordination, settings, replicas, producer });
   const share = new SharePartitions(world, { replicas, coordination, settings, persister, deadLetters });
-  const endOffsets = new EndOffsets(world, replicas, coordination, nodeId, config.interBrokerListener, config.peerTls);
+  const endOffsets = new EndOffsetCache(
+    world,
+    replicas,
+    coordination,
+    nodeId,
+    config.interBrokerListener,
+    config.peerTls,
+  );
   const groups = new GroupCoordinator(world, { replicas, coordination, settings, persister, endOffsets });
   const transactions: TransactionCoordinator = new TransactionCoordinator(world, {
     nodeId,
@@ -205,7 +212,7 @@ export async function startBroker(
   });
   await replicas.start(); // must precede registration, which reports any data lost in recovery
   const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);
-  const admission = new Admission(world, nodeId, coordination);
+  const admission = new RequestAdmission(world, nodeId, coordination);
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
   const audit = new AuditTrail(world, coordination);
   const schemas: RegistryRouter = new RegistryRouter(world, {

@@ -198,8 +198,8 @@ function allowedPaths(limit: string | null): ((given: string) => boolean) | Wron
   const allowed = given.map((one) => absolutePath(one));
   const relative = given.find((one) => !/^([/\\]|[A-Za-z]:)/.test(one));
   if (relative !== undefined) return { wrong: `allowed.paths: ${relative} must be an absolute path` };
-  return (place) => {
-    const whole = absolutePath(place);
+  return (file) => {
+    const whole = absolutePath(file);
     return allowed.some(
       (one) => whole === one || (whole.startsWith(one) && /[/\\]/.test(one.slice(-1) + whole.charAt(one.length))),
     );

@@ -2,14 +2,14 @@
 import { serveEvents } from "../broker/server/events/controller-events-rpc.js";
 import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
-import type { MetadataMachine } from "../controller/quorum/metadata-state-machine.js";
+import type { MetadataStateMachine } from "../controller/quorum/metadata-state-machine.js";
 import { ControllerService } from "../controller/quorum/controller-service.js";
 import { meterController } from "./metrics/controller-metrics.js";
 import { startQuorum } from "../controller/raft/quorum-implementation.js";
 import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL } from "../controller/metadata/records.js";
 import type { Quorum, QuorumInspection, StateMachine } from "../controller/raft/quorum-interfaces.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 import type { NodeConfig } from "./config.js";
 
 export interface ControllerRole {
@@ -31,7 +31,7 @@ export interface ControllerRole {
 export async function startController(
   world: World,
   config: NodeConfig,
-  wrap: (machine: MetadataMachine) => StateMachine = (machine) => machine,
+  wrap: (machine: MetadataStateMachine) => StateMachine = (machine) => machine,
 ): Promise<ControllerRole> {
   const service = new ControllerService(world, config.settings);
   meterController(world.meter, service.activeStats, () => service.machine.image);

@@ -7,7 +7,7 @@ import type { ShutdownTimeouts } from "../controller/coordination/shutdown/contr
 import type { EarlierData } from "../platform/base/earlier-data.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import { observeThread } from "../platform/host/metrics/process-metrics.js";
-import { RpcHub } from "../platform/host/rpc/stream-router.js";
+import { RpcHub } from "../platform/host/rpc/rpc-hub.js";
 import { threadSide, type ThreadSide } from "../platform/host/threads/thread.js";
 import { makeWorld } from "../platform/host/create-real-world.js";
 import { pathBeside } from "../platform/host/process/args-env-stdio.js";
@@ -16,11 +16,11 @@ import { keepYoungHeapSmall } from "../platform/host/process/shrink-young-genera
 import { nodeConfig } from "./config.js";
 import { startController } from "./controller-role.js";
 import { withControllerCertificates } from "./security/collect-certificate-status.js";
-import { UntrustedNodes } from "./security/peer-certificate-failure-log.js";
-import { LoneVoter } from "./readiness-without-quorum.js";
+import { UntrustedPeerLog } from "./security/untrusted-peer-log.js";
+import { LoneVoter } from "./lone-voter.js";
 import { serveReport } from "./describe-metrics-collector.js";
 import { Settings } from "./settings.js";
-import { whereClientsConnect, WrongPort } from "./wrong-port-warnings.js";
+import { whereClientsConnect, WrongPortWarnings } from "./wrong-port-warnings.js";
 
 export interface ControllerThreadData {
   readonly given: readonly (readonly [string, string])[];
@@ -35,7 +35,7 @@ export interface ControllerStatus {
   readonly awaits: string | null;
   /** How long this controller has lagged behind the leader's commit index. */
   readonly behindMs?: number;
-  /** True if there is no leader because the other voters are not running (see readiness-without-quorum.ts). */
+  /** True if there is no leader because the other voters are not running (see lone-voter.ts). */
   readonly waitsInVain?: boolean;
 }
 
@@ -46,8 +46,8 @@ async function run(side: ThreadSide): Promise<void> {
   if (config.controllerListener === null || own === null) throw new Error("a controller has a listener");
   keepYoungHeapSmall();
   const log = openLog({ level });
-  const untrusted = new UntrustedNodes();
-  let wrongPort: WrongPort | null = null;
+  const untrusted = new UntrustedPeerLog();
+  let wrongPort: WrongPortWarnings | null = null;
   const hub = await RpcHub.start({
     listen: config.controllerListener,
     self: { host: own.host, port: own.port },
@@ -72,7 +72,7 @@ async function run(side: ThreadSide): Promise<void> {
   });
   if (config.nodeSecurity !== null) untrusted.logTo(world);
   const role = await withControllerCertificates(world, config, startController);
-  wrongPort = new WrongPort(world.clock, world.logger, "the controller port", () =>
+  wrongPort = new WrongPortWarnings(world.clock, world.logger, "the controller port", () =>
     whereClientsConnect(role.inspect().image, config),
   );
   hub.attach(side.rpcPort); // the broker's RPC streams were queued until now

@@ -26,10 +26,10 @@ export function coordinatorIn(text: string | null | undefined): Coordinator {
 /** In Raft mode, rejects a file written for Kafka with ZooKeeper. A KRaft file may still contain zookeeper.connect. */
 export function withoutZooKeeper(given: Given): Misplaced | null {
   if (!given.has(ZOOKEEPER) || given.has(ROLES) || given.has(COORDINATION)) return null;
-  return { name: ZOOKEEPER, wrong: `${ZOOKEEPER}=${given.get(ZOOKEEPER)?.trim()}: ${IN_ITS_PLACE}` };
+  return { name: ZOOKEEPER, wrong: `${ZOOKEEPER}=${given.get(ZOOKEEPER)?.trim()}: ${IN_PLACE_MIGRATION}` };
 }
 
-const IN_ITS_PLACE =
+const IN_PLACE_MIGRATION =
   `nodes store the metadata themselves, without ZooKeeper. To use the data of a Kafka broker that ran with these settings, or to join a cluster that was taken over from Kafka, run "kontiki takeover" with the settings unchanged. ` +
   "For a new cluster, replace this setting with process.roles=broker,controller and node.id=1, controller.listener.names=CONTROLLER, " +
   `add CONTROLLER://:9093 to listeners, and list all controllers: controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; or keep ZooKeeper with ${COORDINATION}=zookeeper`;

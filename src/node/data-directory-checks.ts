@@ -13,7 +13,7 @@ import { parsePartitionDirName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
 import { IGNORE_KAFKA, findExistingKafkaData } from "./detect-kafka-data.js";
-import { checkBootstrap, placesOf } from "./find-earlier-data.js";
+import { checkBootstrap, dataDirectoriesOf } from "./find-earlier-data.js";
 import { readDirectoryView, readDirectoryViewOrEmpty } from "./read-directory-view.js";
 import type { ProcessConfig } from "./process-config.js";
 import { SettingsError } from "./settings.js";
@@ -53,7 +53,7 @@ export function checkDirectories(config: ProcessConfig): void {
     const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
     if (problem !== null) throw new UnusableLogDirectory(problem);
   }
-  if (config.coordinator === "raft" && isAlone(config)) checkBootstrap([placesOf(config)]);
+  if (config.coordinator === "raft" && isAlone(config)) checkBootstrap([dataDirectoriesOf(config)]);
 }
 
 function checkRemoteLocation({ settings }: BrokerConfig, directories: readonly string[]): void {
@@ -71,7 +71,7 @@ function checkRemoteLocation({ settings }: BrokerConfig, directories: readonly s
 export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
   const directories = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
   if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(directories) !== null) return null;
-  const beside = findExistingKafkaData(directories, { mounts, look: readDirectoryViewOrEmpty });
+  const beside = findExistingKafkaData(directories, { mounts, inspect: readDirectoryViewOrEmpty });
   if (beside?.isRejected === true) throw new UnusableLogDirectory(beside.message);
   return beside?.message ?? null;
 }

@@ -4,7 +4,7 @@
  *
  *     kontiki bundle ── DescribeMetrics ──▶ broker ── Metrics ──▶ controller
  */
-import { Coalesced } from "../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../platform/base/coalesced-task.js";
 import { PLACEMENT_METRIC } from "../platform/base/rack-spread.js";
 import type { Metric, NodeReport, NodeReports } from "../broker/server/metrics/build-and-metrics-types.js";
 import { VERSION } from "../client/connection/version.js";
@@ -13,13 +13,13 @@ import { callOnce } from "../controller/coordination/calls/single-call.js";
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
 import { environment } from "../platform/host/process/args-env-stdio.js";
 import { machineFacts, runtimeVersion } from "../platform/host/process/benchmark-machine-specs.js";
-import { HostMeter, type MetricSnapshot } from "../platform/host/metrics/scrape-collector.js";
+import { HostMeter, type MetricSnapshot } from "../platform/host/metrics/host-meter.js";
 import { observeProcess } from "../platform/host/metrics/process-metrics.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
 import type { HostWorld } from "../platform/host/create-real-world.js";
 import { samples } from "../platform/world/metrics-interface.js";
 import type { RpcAddress } from "../platform/world/rpc.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 
 const METRICS = "kontiki.controller.v1.Controller/Metrics";
 const CONTROLLER_MS = 3_000;
@@ -41,7 +41,7 @@ interface BrokerNode {
 }
 
 export function nodeReports({ world, coordination, thread, meter, rack = null }: BrokerNode): NodeReports {
-  const own = new Coalesced(async () => {
+  const own = new CoalescedTask(async () => {
     // Return the broker's metrics even if the controller is stuck.
     const late = world.clock.sleep(CONTROLLER_MS).then(() => []);
     const controller = thread === null ? [] : await Promise.race([thread.ask("metrics"), late]);
@@ -60,7 +60,7 @@ export function nodeReports({ world, coordination, thread, meter, rack = null }:
 /** Serves the Metrics RPC. Runs on the controller thread of a controller-only node. */
 export function serveReport(world: HostWorld, rack: string | null = null): void {
   const meter = processMeter();
-  const report = new Coalesced(async () => reportOf([...(await world.metrics()), ...(await meter.scrape())], rack));
+  const report = new CoalescedTask(async () => reportOf([...(await world.metrics()), ...(await meter.scrape())], rack));
   world.rpc.serve(METRICS, (stream) =>
     stream.onMessage(() => {
       const sent = report.run().then((found) => {

@@ -20,7 +20,7 @@ const SHARED = /^(\/|\/(tmp|var|var\/tmp|dev\/shm|opt|srv|usr|root)|(\/var)?\/ho
 export interface Volumes {
   readonly mounts: readonly string[];
   /** Lists a directory. An unreadable directory appears empty. */
-  look(path: string): DirectoryView;
+  inspect(path: string): DirectoryView;
 }
 
 export interface ExistingKafkaData {
@@ -34,13 +34,13 @@ export function findExistingKafkaData(directories: readonly string[], volumes: V
   const kafkas = directories
     .flatMap((directory) => neighbours(directory, volumes))
     .filter((path) => !directories.includes(path));
-  const found = kafkas.map((path) => volumes.look(path)).find(isKafkas);
+  const found = kafkas.map((path) => volumes.inspect(path)).find(isKafkas);
   if (found === undefined) return null;
   const { nodeId, clusterId } = ownerOf(found);
   const what = `${found.path} contains Apache Kafka data (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"})`;
   const hasOwn = directories
     .flatMap((directory) => [directory, `${directory}/quorum`])
-    .some((path) => volumes.look(path).names.includes(META_PROPERTIES));
+    .some((path) => volumes.inspect(path).names.includes(META_PROPERTIES));
   if (hasOwn)
     return {
       isRejected: false,
@@ -53,10 +53,10 @@ export function findExistingKafkaData(directories: readonly string[], volumes: V
 }
 
 /** Returns candidate paths for Kafka's data, if the directory is a volume's root or a direct child of it. */
-function neighbours(directory: string, { mounts, look }: Volumes): readonly string[] {
+function neighbours(directory: string, { mounts, inspect }: Volumes): readonly string[] {
   const root = [directory, directory.replace(/\/[^/]*$/, "")].find((path) => mounts.includes(path));
   if (root === undefined || SHARED.test(root)) return [];
-  return [...look(root).names.filter((name) => KAFKAS_NAMES.test(name)), BELOW].map((name) => `${root}/${name}`);
+  return [...inspect(root).names.filter((name) => KAFKAS_NAMES.test(name)), BELOW].map((name) => `${root}/${name}`);
 }
 
 const areKept = (record: TakenOver | null) => record !== null && record.state !== "finished";

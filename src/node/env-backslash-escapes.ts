@@ -11,13 +11,13 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 interface Given {
   readonly values: Map<string, string>;
-  readonly places: ReadonlyMap<string, string>;
+  readonly origins: ReadonlyMap<string, string>;
 }
 
 /** The settings that come from a `KAFKA_` variable with a backslash. */
-export function withBackslashes({ values, places }: Given, environment: Environment) {
+export function withBackslashes({ values, origins }: Given, environment: Environment) {
   return [...values]
-    .map(([name, value]) => ({ name, value, variable: places.get(name) ?? "" }))
+    .map(([name, value]) => ({ name, value, variable: origins.get(name) ?? "" }))
     .filter(({ value, variable }) => variable.startsWith("KAFKA_") && environment[variable] === value)
     .filter(({ value }) => value.includes("\\"));
 }

@@ -11,13 +11,13 @@ import { listDirectory } from "../platform/host/disk/temporary-directories.js";
 import { readDirectoryViewOrEmpty } from "./read-directory-view.js";
 import type { ProcessConfig } from "./process-config.js";
 
-export interface DataPlaces {
+export interface DataDirectories {
   readonly logDirectories: readonly string[];
   /** Null if the node is not a controller. */
   readonly quorum: string | null;
 }
 
-export function placesOf(config: ProcessConfig): DataPlaces {
+export function dataDirectoriesOf(config: ProcessConfig): DataDirectories {
   return {
     logDirectories: config.dataDirectories,
     quorum: config.coordinator === "raft" && config.roles.controller ? `${config.metadataDirectory}/quorum` : null,
@@ -25,12 +25,12 @@ export function placesOf(config: ProcessConfig): DataPlaces {
 }
 
 /** @returns null for a new node, after an interrupted first start, and for a controller that has its metadata */
-export function findEarlierData(places: DataPlaces): EarlierData | null {
-  if (hasMetadata(places)) return null;
-  const directories = places.logDirectories.map(readDirectoryViewOrEmpty);
+export function findEarlierData(candidates: DataDirectories): EarlierData | null {
+  if (hasMetadata(candidates)) return null;
+  const directories = candidates.logDirectories.map(readDirectoryViewOrEmpty);
   const owned = directories.find((directory) => ownerOf(directory).clusterId !== null);
   const clusterId = owned === undefined ? null : ownerOf(owned).clusterId;
-  const quorum = places.quorum === null ? null : readDirectoryViewOrEmpty(places.quorum);
+  const quorum = candidates.quorum === null ? null : readDirectoryViewOrEmpty(candidates.quorum);
   // A first start writes this file before the log, so an interrupted one never leaves the log alone.
   if (quorum?.meta === null && (listDirectory(`${quorum.path}/log`) ?? []).length > 0)
     return { clusterId, evidence: `${quorum.path} has a metadata log, but its ${META_PROPERTIES} is missing` };
@@ -48,13 +48,13 @@ export function findEarlierData(places: DataPlaces): EarlierData | null {
  * @param voters all voters of the cluster
  * @throws UnusableLogDirectory if one of them has data, and none has the cluster's metadata
  */
-export function checkBootstrap(voters: readonly DataPlaces[]): void {
+export function checkBootstrap(voters: readonly DataDirectories[]): void {
   if (voters.some(hasMetadata)) return;
   for (const found of voters.map(findEarlierData))
     if (found !== null) throw new UnusableLogDirectory(`${found.evidence}. ${LOST_METADATA_ADVICE}`);
 }
 
-function hasMetadata({ quorum }: DataPlaces): boolean {
+function hasMetadata({ quorum }: DataDirectories): boolean {
   return quorum !== null && ownerOf(readDirectoryViewOrEmpty(quorum)).clusterId !== null;
 }
 

@@ -5,7 +5,7 @@
  */
 import { errorCode } from "../platform/base/cross-realm-type-checks.js";
 import { BrokerConnection, ConnectionLost } from "../client/connection/connection.js";
-import { handshake } from "../client/connection/api-versions-handshake.js";
+import { handshake } from "../client/connection/handshake.js";
 import { errorName } from "../protocol/wire/errors.js";
 import { ProtocolError } from "../protocol/wire/frame.js";
 import { MetadataRequest, MetadataResponse } from "../protocol/wire/messages/03-metadata.js";

@@ -6,7 +6,7 @@ import {
   removeDirectory,
   removeIfKilled,
 } from "../platform/host/disk/temporary-directories.js";
-import { RpcHub } from "../platform/host/rpc/stream-router.js";
+import { RpcHub } from "../platform/host/rpc/rpc-hub.js";
 import { makeWorld, type HostWorld } from "../platform/host/create-real-world.js";
 import { addressText } from "../platform/world/host-port-format.js";
 import { NetworkFault } from "../platform/world/network.js";
@@ -14,7 +14,7 @@ import { startBroker, type BrokerRole } from "./broker-role.js";
 import { brokerCoordination } from "./select-raft-or-zookeeper.js";
 import { COORDINATION, coordinatorIn } from "./coordination-mode-setting-checks.js";
 import { checkDirectories, coordinatorBelow } from "./data-directory-checks.js";
-import { checkBootstrap, findEarlierData, placesOf } from "./find-earlier-data.js";
+import { checkBootstrap, findEarlierData, dataDirectoriesOf } from "./find-earlier-data.js";
 import { startController, type ControllerRole } from "./controller-role.js";
 import { jobs } from "./thread-jobs.js";
 import { nodeSettings } from "./dev-settings.js";
@@ -25,7 +25,7 @@ import { quorumCoordination } from "./raft-mode-broker-session.js";
 import type { NodeRegistry } from "./schemas/start-registry-listener.js";
 import { hasRegistry, SCHEMAS_LISTENER } from "./schemas/registry-enabled-check.js";
 import { watchBrokerCertificates, withControllerCertificates } from "./security/collect-certificate-status.js";
-import { UntrustedNodes } from "./security/peer-certificate-failure-log.js";
+import { UntrustedPeerLog } from "./security/untrusted-peer-log.js";
 import { readSettings, SettingsError } from "./settings.js";
 
 export interface ClusterOptions {
@@ -183,26 +183,26 @@ async function startNodes(
     if (options.settings?.["listeners"] !== undefined) given.delete("advertised.listeners");
     if (options.schemas === true) given.set(SCHEMAS_LISTENER, "127.0.0.1:0");
     const config = processConfig(readSettings(new Map([...given, ...more])).settings);
-    const earlierData = findEarlierData(placesOf(config));
+    const earlierData = findEarlierData(dataDirectoriesOf(config));
     // An embedded cluster does not warn about unauthenticated controllers.
     return { ...config, earlierData, exposure: null };
   });
   for (const config of configs) checkDirectories(config);
-  if (coordination === "raft") checkBootstrap(configs.map(placesOf));
+  if (coordination === "raft") checkBootstrap(configs.map(dataDirectoriesOf));
   let first: BrokerRole | null = null;
   for (const config of configs.slice(0, 1).filter(hasRegistry))
     shared.registry = await startRegistry(config, () => first, shared);
   const neighbours = new Map<string, RpcHub>();
-  const placed: { readonly config: ProcessConfig; readonly hub: RpcHub }[] = [];
+  const prepared: { readonly config: ProcessConfig; readonly hub: RpcHub }[] = [];
   for (const config of configs) {
-    const security = new UntrustedNodes().watching(config.nodeSecurity);
+    const security = new UntrustedPeerLog().watching(config.nodeSecurity);
     // grpc-js uses the global timers, which a test may fake, so it is bypassed unless the nodes authenticate each
     // other.
-    const hub = await RpcHub.start({ ...placeOf(config), security, ...(security === null ? { neighbours } : {}) });
+    const hub = await RpcHub.start({ ...hubOptions(config), security, ...(security === null ? { neighbours } : {}) });
     shared.hubs.push(hub);
-    placed.push({ config, hub });
+    prepared.push({ config, hub });
   }
-  const nodes = await Promise.all(placed.map(({ config, hub }) => startNode(config, hub, shared)));
+  const nodes = await Promise.all(prepared.map(({ config, hub }) => startNode(config, hub, shared)));
   await Promise.all(nodes.map((node) => new Promise<void>((resolve) => node.broker.onReady(resolve))));
   first = nodes[0]?.broker ?? null;
   return nodes;
@@ -267,7 +267,7 @@ async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surrounding
   return { controller, broker };
 }
 
-function placeOf(config: ProcessConfig): Parameters<typeof RpcHub.start>[0] {
+function hubOptions(config: ProcessConfig): Parameters<typeof RpcHub.start>[0] {
   if (config.coordinator === "zookeeper") return { listen: config.rpc.listen, self: config.rpc.advertised };
   const own = config.controllerAt(config.nodeId);
   if (config.controllerListener === null || own === null) throw new Error("every node of this cluster is a controller");

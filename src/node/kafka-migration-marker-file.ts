@@ -197,11 +197,11 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
 
 /** Returns why the node must not start on these directories and how to fix it, or null if it may start. */
 export function takeoverProblem({ state, folders: directories }: TakenOver): string | null {
-  const place = directories[0]?.from ?? "this node's log directory";
+  const location = directories[0]?.from ?? "this node's log directory";
   if (state === "begun" || state === "built")
-    return `the takeover of ${place} is not complete: run "kontiki takeover" again on every node, or roll back to Kafka with "kontiki takeover undo"`;
+    return `the takeover of ${location} is not complete: run "kontiki takeover" again on every node, or roll back to Kafka with "kontiki takeover undo"`;
   if (state === "undoing")
-    return `the rollback of ${place} to Kafka is not complete: run "kontiki takeover undo" again`;
+    return `the rollback of ${location} to Kafka is not complete: run "kontiki takeover undo" again`;
   if (state !== "done") return null;
   for (const directory of directories) {
     const { from } = directory;

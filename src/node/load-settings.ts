@@ -20,7 +20,7 @@ type Files = string | readonly string[] | null;
 export interface GivenSettings {
   readonly values: Map<string, string>;
   /** The file line or environment variable that defines each setting, for error messages. */
-  readonly places: ReadonlyMap<string, string>;
+  readonly origins: ReadonlyMap<string, string>;
 }
 
 /** Loads settings in two steps, so that a takeover can convert Kafka's settings in between. */
@@ -63,9 +63,9 @@ export function settingsSource(files: Files, environment: Environment): Settings
   return {
     environment,
     read: () => readGiven(files, environment),
-    settle({ values, places }) {
-      applyEscapes({ values, places }, environment);
-      const { settings, warnings, warningCodes } = settingsOf(values, places, environment);
+    settle({ values, origins }) {
+      applyEscapes({ values, origins }, environment);
+      const { settings, warnings, warningCodes } = settingsOf(values, origins, environment);
       const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
       return {
         settings: whole.settings,
@@ -78,19 +78,19 @@ export function settingsSource(files: Files, environment: Environment): Settings
 
 function readGiven(files: Files, environment: Environment): GivenSettings {
   const values = new Map<string, string>();
-  const places = new Map<string, string>();
+  const origins = new Map<string, string>();
   for (const file of files === null ? [] : typeof files === "string" ? [files] : files) {
     const found = readInputFile(absolutePath(file));
     if ("wrong" in found) throw new SettingsError(`--config: ${found.wrong}`);
     const properties = readProperties(decodeText(found).text);
     for (const [name, value] of properties.values) values.set(name, value);
-    for (const [name, line] of properties.lines) places.set(name, `line ${line} of ${file}`);
+    for (const [name, line] of properties.lines) origins.set(name, `line ${line} of ${file}`);
   }
   for (const { name, value, variable } of settingsOfEnvironment(environment, NAMES)) {
     values.set(name, value);
-    places.set(name, variable);
+    origins.set(name, variable);
   }
-  return { values, places };
+  return { values, origins };
 }
 
 const NAMES: Names = {
@@ -139,23 +139,23 @@ export function checkSettingsWithoutFiles(text: string): void {
   settingsOf(new Map(values), new Map(), SOME_POD);
 }
 
-function rejectUnresolved({ problems }: Resolved, placeOf: (name: string) => string | undefined): void {
+function rejectUnresolved({ problems }: Resolved, originOf: (name: string) => string | undefined): void {
   const lines = problems.map(({ name, wrong }) => {
-    const place = placeOf(name);
-    return `${name}: ${wrong}${place === undefined ? "" : ` (${place})`}`;
+    const origin = originOf(name);
+    return `${name}: ${wrong}${origin === undefined ? "" : ` (${origin})`}`;
   });
   if (lines.length > 0) throw new SettingsError(lines.join("\n"));
 }
 
 function settingsOf(
   values: Map<string, string>,
-  places: ReadonlyMap<string, string>,
+  origins: ReadonlyMap<string, string>,
   environment: Readonly<Record<string, string | undefined>>,
 ): SettingsReport {
   const resolved = resolveValues(values, environment, isSettingName);
-  rejectUnresolved(resolved, (name) => places.get(name));
+  rejectUnresolved(resolved, (name) => origins.get(name));
   const placeholderWarnings = fillIn(values, environment);
-  const { settings, warnings, warningCodes } = readSettings(values, places, resolved.secret);
+  const { settings, warnings, warningCodes } = readSettings(values, origins, resolved.secret);
   const directories = (["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const).filter(
     (name) => settings.has(name) && settings.text(name) !== "",
   );

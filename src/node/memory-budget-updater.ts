@@ -3,7 +3,7 @@ import { describeShare, isOverLimit, REJECTING_MS } from "../broker/server/descr
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
 import type { Timer } from "../platform/world/clock.js";
 import type { MemoryShare } from "../platform/world/memory-budget.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 
 /** The budget is also refreshed periodically, because replicas open and close some time after a metadata change. */
 const REFRESH_MS = 5_000;

@@ -17,9 +17,9 @@ import {
   sendToParent,
   uptimeMs,
 } from "../platform/host/process/args-env-stdio.js";
-import { PortCarrier } from "../platform/host/rpc/message-port.js";
+import { PortCarrier } from "../platform/host/rpc/port-carrier.js";
 import type { OnStranger } from "../platform/host/rpc/grpc-connection-acceptor.js";
-import type { RpcHub } from "../platform/host/rpc/stream-router.js";
+import type { RpcHub } from "../platform/host/rpc/rpc-hub.js";
 import type { RpcSecurity } from "../platform/host/rpc/mutual-tls-authentication.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
 import { runtimeVersion } from "../platform/host/process/benchmark-machine-specs.js";
@@ -34,9 +34,9 @@ import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
 import type { BrokerTextName } from "../controller/metadata/broker-settings.js";
 import type { BrokerRole } from "./broker-role.js";
-import { CatchingUp } from "./startup-isr-readiness.js";
+import { CatchUpReadiness } from "./catch-up-readiness.js";
 import type { ConsoleConfig } from "./console/config.js";
-import { serveRoutes, type NodeView } from "./health-and-metrics-routes.js";
+import { serveRoutes, type NodeView } from "./serve-routes.js";
 import { keptKafkaFiles } from "./detect-kafka-data.js";
 import { logMemoryLimit } from "./memory-limit.js";
 import { nodeReports, processMeter } from "./describe-metrics-collector.js";
@@ -44,10 +44,10 @@ import type { ProcessConfig } from "./process-config.js";
 import type { RegistryConfig } from "./schemas/registry-listener-config.js";
 import { httpsUses } from "./security/certificate-roles.js";
 import { watchBrokerCertificates } from "./security/collect-certificate-status.js";
-import { UntrustedNodes } from "./security/peer-certificate-failure-log.js";
-import { StopRequests, shutdownOf } from "./shutdown.js";
+import { UntrustedPeerLog } from "./security/untrusted-peer-log.js";
+import { StopRequests, shutdownOf } from "./stop-requests.js";
 import { findTakenOver } from "./kafka-migration-marker-file.js";
-import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port-warnings.js";
+import { NO_BROKER, whereClientsConnect, WrongPortWarnings } from "./wrong-port-warnings.js";
 
 const CLOSE_MAX_MS = 20_000;
 /** If the node is stopped during startup, how long its controller may take to transfer leadership. */
@@ -141,7 +141,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     );
     const clientsAt = () =>
       running.broker === null ? NO_BROKER : whereClientsConnect(running.broker.coordination.image, config);
-    const wrongPort = new WrongPort(
+    const wrongPort = new WrongPortWarnings(
       { nowMs: uptimeMs },
       lines,
       "the plain HTTP port for metrics and health checks",
@@ -159,8 +159,8 @@ export async function joinRoles(roles: Roles): Promise<void> {
       const { serveNodeRegistry } = await import("./schemas/start-registry-listener.js");
       running.registry = await serveNodeRegistry(registry, await named, () => running.broker?.services ?? null, lines);
     }
-    const untrusted = new UntrustedNodes();
-    const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the inter-node port", clientsAt);
+    const untrusted = new UntrustedPeerLog();
+    const nodePort = new WrongPortWarnings({ nowMs: uptimeMs }, lines, "the inter-node port", clientsAt);
     const hub = (running.hub =
       thread === null
         ? await startHub(config, named, untrusted.watching(config.nodeSecurity), (host, sent) =>
@@ -210,7 +210,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
           { detail: missing },
           "reporting ready before all replicas are in sync: kontiki.ready.catch.up.max.ms has passed",
         );
-      running.catchingUp = new CatchingUp(
+      running.catchingUp = new CatchUpReadiness(
         config.nodeId,
         broker.coordination,
         config.settings.number("kontiki.ready.catch.up.max.ms"),
@@ -263,7 +263,7 @@ async function startHub(
   security: RpcSecurity | null,
   onStranger: OnStranger,
 ): Promise<RpcHub> {
-  const { RpcHub } = await import("../platform/host/rpc/stream-router.js");
+  const { RpcHub } = await import("../platform/host/rpc/rpc-hub.js");
   if (config.coordinator === "raft") return RpcHub.start({ listen: null, security }); // outbound connections only
   const { listen, advertised } = config.rpc;
   const host = advertised.host === "" ? (await named).machineName : advertised.host;

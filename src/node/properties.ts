@@ -54,11 +54,11 @@ export function unescapeVariable(text: string, variable: string): string {
   return unescape(text.replace(/(\\\\)|\\(?:\r?\n[ \t\f]*|$)/g, "$1"), variable);
 }
 
-function unescape(text: string, place: string): string {
+function unescape(text: string, location: string): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[^])/g, (_, code: string) => {
     if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
     if (code === "u")
-      throw new PropertiesError(`${place}: \\u requires four hexadecimal digits; write a literal backslash as \\\\`);
+      throw new PropertiesError(`${location}: \\u requires four hexadecimal digits; write a literal backslash as \\\\`);
     return { n: "\n", t: "\t", r: "\r", f: "\f" }[code] ?? code;
   });
 }

@@ -12,7 +12,7 @@ import {
   type Survivor,
 } from "../controller/raft/unsafe-recovery.js";
 import { nodeId, type NodeId } from "../platform/base/branded-id-types.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 import type { Address } from "./parse-addresses.js";
 import { nodeConfig } from "./config.js";
 import { loadSettings } from "./load-settings.js";
@@ -44,40 +44,40 @@ const SEGMENT_BYTES = 8 << 20;
  * @throws IdentityError, SettingsError
  */
 export async function openQuorumData(world: World, where: Where): Promise<QuorumRecovery> {
-  const place = placeOf(where);
-  if (!(await world.disk.exists(place.quorum)))
+  const location = locationOf(where);
+  if (!(await world.disk.exists(location.quorum)))
     throw new IdentityError(
-      `${place.quorum} does not exist: specify the directory in the node's log.dirs or metadata.log.dir`,
+      `${location.quorum} does not exist: specify the directory in the node's log.dirs or metadata.log.dir`,
     );
   // A running node locks the quorum directory. Older versions lock only the other directories.
-  for (const directory of new Set([place.quorum, ...place.directories])) {
+  for (const directory of new Set([location.quorum, ...location.directories])) {
     if (!(await world.disk.exists(directory)) || (await world.disk.lock(`${directory}/.lock`)) !== null) continue;
     throw new IdentityError(
       `a node is running on ${directory}: nothing was changed. If a majority of the voters is permanently lost, stop this node first; otherwise start the other voters instead`,
     );
   }
-  const survivor = (await readSurvivor(world, place.quorum)) ?? (await readWithoutIdentity(world, place));
+  const survivor = (await readSurvivor(world, location.quorum)) ?? (await readWithoutIdentity(world, location));
   if (survivor === null || survivor.last.index === 0)
-    throw new IdentityError(`${place.quorum} has no quorum data: run this on the disk of a controller`);
-  const at = place.at ?? addressIn(survivor);
+    throw new IdentityError(`${location.quorum} has no quorum data: run this on the disk of a controller`);
+  const at = location.at ?? addressIn(survivor);
   if (at === null)
     throw new IdentityError(
       "the address of this controller is not stored on disk: pass the node's configuration file with --config",
     );
   return {
     survivor,
-    mayBeTiered: place.mayBeTiered,
-    goOnAlone: () => becomeOnlyVoter(world, survivor, at, place.segmentBytes),
+    mayBeTiered: location.mayBeTiered,
+    goOnAlone: () => becomeOnlyVoter(world, survivor, at, location.segmentBytes),
   };
 }
 
-async function readWithoutIdentity(world: World, place: Place): Promise<Survivor | null> {
-  const log = await readStoredLog(world, place.quorum);
-  const identity = await recoverLostIdentity(world, log, place.nodeId);
+async function readWithoutIdentity(world: World, location: QuorumLocation): Promise<Survivor | null> {
+  const log = await readStoredLog(world, location.quorum);
+  const identity = await recoverLostIdentity(world, log, location.nodeId);
   return identity === null ? null : { ...log, identity };
 }
 
-interface Place {
+interface QuorumLocation {
   readonly quorum: string;
   readonly nodeId: NodeId | null;
   /** The directories that a running node locks. */
@@ -87,7 +87,7 @@ interface Place {
   readonly mayBeTiered: boolean;
 }
 
-function placeOf({ config, data, nodeId: id }: Where): Place {
+function locationOf({ config, data, nodeId: id }: Where): QuorumLocation {
   if ((config === null) === (data === null))
     throw new SettingsError("use either --config (the node's configuration file) or --data (its data directory)");
   if (data === null && id !== undefined) throw new SettingsError("--node-id requires --data");

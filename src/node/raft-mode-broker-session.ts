@@ -1,8 +1,8 @@
 /** Creates a broker's controller session in Raft mode from the node's settings. */
 import { boundedDelayMs } from "../platform/base/clamp-timer-delay.js";
-import { quorumSession, type QuorumMembership } from "../controller/quorum/raft-mode-broker-membership.js";
-import type { BrokerSession } from "../controller/coordination/broker-session-client.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import { quorumSession, type QuorumMembership } from "../controller/quorum/quorum-membership.js";
+import type { BrokerSessionClient } from "../controller/coordination/broker-session-client.js";
+import type { World } from "../platform/world/world.js";
 import type { NodeConfig } from "./config.js";
 
 /**
@@ -14,7 +14,7 @@ const HEARTBEAT_MIN_MS = 10;
 export function quorumCoordination(
   world: World,
   { nodeId, voters, settings }: NodeConfig,
-): BrokerSession<QuorumMembership> {
+): BrokerSessionClient<QuorumMembership> {
   return quorumSession(world, {
     nodeId,
     controllers: voters,

@@ -5,7 +5,7 @@ import { IdentityError, type Identity } from "../controller/raft/store/meta-prop
 import { SnapshotFiles } from "../controller/raft/store/snapshot-files.js";
 import type { StoredLog } from "../controller/raft/unsafe-recovery.js";
 import type { NodeId } from "../platform/base/branded-id-types.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 
 /**
  * The directory id is new, because the log cannot prove which member this disk was.

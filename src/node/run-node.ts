@@ -9,7 +9,7 @@ import type { LogLevel } from "../platform/host/logging/logger.js";
 import { isLoopback } from "./parse-addresses.js";
 import { consoleConfig } from "./console/config.js";
 import { checkDirectories, checkVolumes, checkWritable, countLogs, fewFiles } from "./data-directory-checks.js";
-import { findEarlierData, placesOf } from "./find-earlier-data.js";
+import { findEarlierData, dataDirectoriesOf } from "./find-earlier-data.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { hasRegistry } from "./schemas/registry-enabled-check.js";
@@ -22,7 +22,7 @@ export async function runNode(
   onBroker?: Roles["onBroker"],
 ): Promise<void> {
   const configured = processConfig(settings);
-  const config = { ...configured, earlierData: findEarlierData(placesOf(configured)) };
+  const config = { ...configured, earlierData: findEarlierData(dataDirectoriesOf(configured)) };
   const web = consoleConfig(config);
   const registry = hasRegistry(config)
     ? (await import("./schemas/registry-listener-config.js")).registryConfig(config)

@@ -4,7 +4,7 @@
  */
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
 import type { RpcAddress } from "../platform/world/rpc.js";
-import type { World } from "../platform/world/side-effects-interface.js";
+import type { World } from "../platform/world/world.js";
 import type { ProcessConfig } from "./process-config.js";
 
 /** @param rpc the advertised address of this node's RPC server, or null if the broker only connects outward */

@@ -148,19 +148,19 @@ const NOT_BUILT =
 const UNKNOWN_GUARD = "unknown setting, and ignoring it might make the node less secure. Correct or remove it";
 
 /**
- * @param places where each setting is set, for messages: "line 12 of server.properties"
+ * @param origins where each setting is set, for messages: "line 12 of server.properties"
  * @param secret settings whose values are not shown in messages, besides passwords
  * @throws SettingsError with a line for each problem
  */
 export function readSettings(
   given: ReadonlyMap<string, string>,
-  places: ReadonlyMap<string, string> = new Map(),
+  origins: ReadonlyMap<string, string> = new Map(),
   secret: ReadonlySet<string> = new Set(),
 ): SettingsReport {
   const problems: string[] = [];
   const warnings: string[] = [];
   const read = new Map<string, string>();
-  const at = (name: string) => (places.has(name) ? ` (${places.get(name)})` : "");
+  const at = (name: string) => (origins.has(name) ? ` (${origins.get(name)})` : "");
   const warningCodes = new Map<string, WarningCode>();
   const ignore = (name: string) => {
     const warning = `${name}: has no effect in Kontiki, ignored${at(name)}`;

@@ -8,7 +8,7 @@ import { FIND_TIMESTAMP_JOB, findTimestampJob } from "../protocol/records/find-t
 import { VALIDATE_COPIED_JOB, validateCopiedJob } from "../protocol/records/validate-mirrored-batches.js";
 import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/multi-batch-validation-job.js";
 import { VALIDATE_JOB, validateJob } from "../protocol/records/validation-worker-job.js";
-import type { JobTable } from "../platform/world/side-effects-interface.js";
+import type { JobTable } from "../platform/world/world.js";
 import { PKCS12_JOB, pkcs12Job } from "../platform/host/tls/pkcs12.js";
 
 export const commonJobs: JobTable = {

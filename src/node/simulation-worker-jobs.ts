@@ -1,6 +1,6 @@
 /** The worker jobs of simulated nodes. None uses a dynamic import, whose timing a simulation cannot control. */
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/parse-compare-worker-job.js";
-import type { JobTable } from "../platform/world/side-effects-interface.js";
+import type { JobTable } from "../platform/world/world.js";
 import { formatOf } from "../protocol/schemas/schema-format-lookup.js";
 import { commonJobs } from "./shared-worker-thread-jobs.js";
 

@@ -26,7 +26,7 @@ export function withEnvironment(
   const jaas = withJaasFile(withAllowedUrls(stores.settings, java), java);
   return {
     settings: jaas.settings,
-    warnings: [...stores.warnings, ...jaas.warnings, ...javaWarnings(java), ...judge(jaas.settings, others)],
+    warnings: [...stores.warnings, ...jaas.warnings, ...javaWarnings(java), ...findProblems(jaas.settings, others)],
     warningCodes: jaas.warningCodes,
   };
 }
@@ -34,7 +34,7 @@ export function withEnvironment(
 /** Kafka's start scripts use these variables, and so does this node. */
 const KNOWN = /^KAFKA_SSL_(KEY|KEYSTORE|TRUSTSTORE)_(FILENAME|CREDENTIALS)$/;
 
-function judge(settings: Settings, others: readonly EnvironmentSetting[]): readonly string[] {
+function findProblems(settings: Settings, others: readonly EnvironmentSetting[]): readonly string[] {
   const asking = others.find(({ name, value }) => asksForCertificates(name, value));
   const unmet =
     asking === undefined || !letsAllIn(settings)

@@ -4,7 +4,7 @@
  * client and protocol, because clients reconnect immediately.
  */
 import { protocolOf, type ClientProtocol } from "../broker/server/wrong-protocol-detection.js";
-import { RejectionLog } from "../broker/server/rejected-client-log-limiter.js";
+import { RejectionLog } from "../broker/server/rejection-log.js";
 import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { addressText } from "../platform/world/host-port-format.js";
 import type { Clock } from "../platform/world/clock.js";
@@ -20,7 +20,7 @@ const CAME: { readonly [spoken in ClientProtocol]: string } = {
 };
 const NAMED_MAX = 3;
 
-export class WrongPort {
+export class WrongPortWarnings {
   readonly #log: RejectionLog;
 
   /** @param port a description of the port, for the message @param advice returns where to connect instead */

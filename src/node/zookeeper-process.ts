@@ -14,7 +14,7 @@ import {
 import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
 import { makeWorld } from "../platform/host/create-real-world.js";
 import { addressText } from "../platform/world/host-port-format.js";
-import type { Carrier } from "../platform/world/rpc-transport-adapter.js";
+import type { Carrier } from "../platform/world/carrier-rpc.js";
 import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
 import { isLoopback } from "./parse-addresses.js";
 import { OWN_ZOOKEEPER } from "./data-directory-checks.js";
@@ -44,7 +44,7 @@ const CLOSE_MAX_MS = 10_000;
 const DUPLICATE_SIGNAL_MS = 1_000;
 /** After the parent process exits, how long to wait for the stopping nodes to close their sessions. */
 const LAST_MAX_MS = 20_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
   const { id, ensemble, tickMs, electionMs } = options;
@@ -104,11 +104,11 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
   onNpmGone(stop);
   onParentGone(() => {
     const endMs = world.clock.nowMs() + LAST_MAX_MS;
-    const look = () => {
+    const check = () => {
       if (server.status().connections === 0 || world.clock.nowMs() >= endMs) stop();
-      else deadline(LOOK_MS, look);
+      else deadline(POLL_MS, check);
     };
-    look();
+    check();
   });
 
   await server.serving();
@@ -121,7 +121,7 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
  * address.
  */
 async function openHub({ host, quorumPort }: EnsembleMember): Promise<Carrier> {
-  const { RpcHub } = await import("../platform/host/rpc/stream-router.js"); // a single server needs no gRPC
+  const { RpcHub } = await import("../platform/host/rpc/rpc-hub.js"); // a single server needs no gRPC
 
   const listen = { host: isLoopback(host) ? host : "", port: quorumPort };
   return RpcHub.start({ listen, self: { host, port: quorumPort } });

@@ -1,7 +1,7 @@
 /** `kontiki topics` and `kontiki status` against a cluster in this process: words for people, data for programs. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
-import type { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { clientImpact, reasonsTable, whyUnhealthy } from "../../src/tools/cluster/unhealthy-partition-causes.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { alterTopic, createTopic, deleteTopic, describeTopic, listTopics } from "../../src/tools/cluster/topics.js";

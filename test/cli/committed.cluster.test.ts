@@ -6,7 +6,7 @@ import { createTopic } from "../../src/tools/cluster/topics.js";
 import { AbortedRecords } from "../../src/protocol/records/aborted-records.js";
 import { consume, textOf } from "../../src/tools/records/consume.js";
 import { readBatchHeader } from "../../src/protocol/records/batch.js";
-import { buildBatch } from "../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../src/protocol/records/control-records.js";
 import { eachRecord } from "../../src/protocol/records/record-reader.js";
 import { portOf, withClient } from "../broker/server/client.js";

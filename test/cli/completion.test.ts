@@ -1,12 +1,12 @@
 /** What is offered at the cursor. test/e2e/completion.e2e.test.ts types into the shells themselves. */
 import { expect, test } from "vitest";
-import { placeOf } from "../../src/cli/completion/cursor-context.js";
+import { cursorContext } from "../../src/cli/completion/cursor-context.js";
 import { candidateLines } from "../../src/cli/completion/shells.js";
 import { splitWords } from "../../src/cli/completion/split-words.js";
 import { makeProgram } from "../../src/cli/program.js";
 
 const program = makeProgram();
-const place = (line: string, environment = {}) => placeOf(program, splitWords(line).words, environment);
+const place = (line: string, environment = {}) => cursorContext(program, splitWords(line).words, environment);
 function offered(line: string) {
   const { expected } = place(line);
   return expected.kind === "words" ? expected.candidates.map(({ word }) => word) : expected.kind;
@@ -47,8 +47,8 @@ test("both long names of an option are offered, and nothing that is hidden", () 
 test("a command that is added is completed", () => {
   const more = makeProgram();
   more.command("novel <topic>").option("-f, --input <file>");
-  expect(placeOf(more, ["novel", ""], {}).expected.kind).toBe("topics");
-  expect(placeOf(more, ["novel", "-f", ""], {}).expected.kind).toBe("files");
+  expect(cursorContext(more, ["novel", ""], {}).expected.kind).toBe("topics");
+  expect(cursorContext(more, ["novel", "-f", ""], {}).expected.kind).toBe("files");
 });
 
 test("the cluster is that of the line, then of the environment, then the local one", () => {

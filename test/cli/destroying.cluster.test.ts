@@ -9,7 +9,7 @@ import { alterAfterAsking, deleteAfterAsking } from "../../src/tools/apply/confi
 import { send } from "../../src/tools/apply/send-admin-requests.js";
 import { summaryOf } from "../../src/cli/command-runners/apply.js";
 import { changesTable } from "../../src/tools/apply/format-planned-changes.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../src/tools/common/parse-option-values.js";
 import { confirmationOnTerminal } from "../../src/cli/output/confirm.js";
 import { loadClusterFile } from "../../src/tools/cluster-file/load.js";

@@ -1,9 +1,9 @@
 /** What `kontiki dev` does and says when one of its processes ends by itself. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { DevProcesses } from "../../src/cli/dev/process-supervisor.js";
+import { ProcessSupervisor } from "../../src/cli/dev/process-supervisor.js";
 import { STABLE_MS } from "../../src/cli/dev/process-restart-policy.js";
 import type { Child } from "../../src/platform/host/process/child.js";
-import { NodeEvents } from "../../src/platform/host/process/node-log-summarizer.js";
+import { NodeLogSummarizer } from "../../src/platform/host/process/node-log-summarizer.js";
 import type * as process from "../../src/platform/host/process/args-env-stdio.js";
 
 const { printed, children } = vi.hoisted(() => ({
@@ -47,7 +47,10 @@ const newest = () => child(children.length);
 
 function cluster({ nodes = 3, afterMs = 20_000 as number | null, zookeeper = false, ready = true } = {}) {
   const hooks = { onReady: vi.fn(), onEnd: vi.fn() };
-  const processes = new DevProcesses(new NodeEvents(vi.fn(), vi.fn()), hooks, { afterMs, revive: "kontiki revive" });
+  const processes = new ProcessSupervisor(new NodeLogSummarizer(vi.fn(), vi.fn()), hooks, {
+    afterMs,
+    revive: "kontiki revive",
+  });
   if (zookeeper) processes.startZooKeeper({ host: "127.0.0.1", port: 1 }, "data");
   processes.startNodes(Array.from({ length: nodes }, () => new Map()));
   if (ready) for (const one of children) one.ready();

@@ -8,7 +8,7 @@ import type { Coordinator } from "../../src/node/coordination-mode-setting-check
 import { readyText, runDev } from "../../src/cli/dev/run-local-cluster.js";
 import { httpPorts } from "../../src/cli/dev/reserved-node-ports.js";
 import { exportLine } from "../../src/platform/host/process/args-env-stdio.js";
-import { bootstrapOption } from "../../src/cli/shared-command-helpers.js";
+import { bootstrapOption } from "../../src/cli/command.js";
 import { lockFile } from "../../src/platform/host/disk/exclusive-file-lock.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 

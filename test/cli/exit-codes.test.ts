@@ -7,7 +7,7 @@ import type * as process from "../../src/platform/host/process/args-env-stdio.js
 import { checkCommand } from "../../src/cli/commands/check.js";
 import { statusCommand } from "../../src/cli/commands/status.js";
 import { topicsCommands } from "../../src/cli/commands/topics.js";
-import { Command, USAGE } from "../../src/cli/shared-command-helpers.js";
+import { Command, USAGE } from "../../src/cli/command.js";
 
 vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({
   ...(await original<typeof process>()),

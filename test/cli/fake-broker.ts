@@ -1,9 +1,9 @@
 /** A broker that answers what a test says, or nothing: for states of a cluster that take long to come about. It lives in any World, simulated or real. */
 import { decodeRequestHeader, encodeResponseFrame, FrameSplitter } from "../../src/protocol/wire/frame.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../src/protocol/wire/messages/18-api-versions.js";
-import type { Message } from "../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../src/protocol/wire/message.js";
 import type { Connection } from "../../src/platform/world/network.js";
-import type { World } from "../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../src/platform/world/world.js";
 
 interface Handler {
   readonly key: number;

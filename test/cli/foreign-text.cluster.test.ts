@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
-import { LiveLine } from "../../src/cli/output/progress-line.js";
+import { LiveLine } from "../../src/cli/output/live-line.js";
 import { quoted } from "../../src/platform/format/shell-quoting.js";
 import { forPeople, rememberUntrusted } from "../../src/platform/host/output-injection-guard.js";
-import { NodeEvents } from "../../src/platform/host/process/node-log-summarizer.js";
+import { NodeLogSummarizer } from "../../src/platform/host/process/node-log-summarizer.js";
 import { startTestCluster } from "../../src/testing.js";
 import { typed } from "../tools/backup/shell.js";
 
@@ -61,7 +61,10 @@ test("a line of progress keeps its own escapes, and a node's event is one line",
   new LiveLine(80, "stderr").showNow("a\u001b\nb");
   expect(write.mock.calls).toEqual([["\r\u001b[Ka\\u001b\\u000ab"]]);
   const shown: string[] = [];
-  new NodeEvents((text) => shown.push(text), vi.fn()).line(1, JSON.stringify({ level: "warn", client: hostile("a") }));
+  new NodeLogSummarizer((text) => shown.push(text), vi.fn()).line(
+    1,
+    JSON.stringify({ level: "warn", client: hostile("a") }),
+  );
   expect(shown).toEqual([expect.stringMatching(/^\P{Cc}*forged a\n$/u)]);
 });
 

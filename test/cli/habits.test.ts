@@ -2,7 +2,7 @@
 import { Command as Parser } from "commander";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command } from "../../src/cli/shared-command-helpers.js";
+import type { Command } from "../../src/cli/command.js";
 import { ACTIONS, OPTIONS } from "../../src/cli/kafka-tool-compat/option-translation-table.js";
 import { inOurWords } from "../../src/cli/kafka-tool-compat/translate.js";
 import { makeProgram } from "../../src/cli/program.js";

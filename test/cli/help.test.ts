@@ -1,7 +1,7 @@
 /** The help lists every command in a group, and every command has examples that parse. */
 import { Command as Commander } from "commander";
 import { expect, test } from "vitest";
-import type { Command } from "../../src/cli/shared-command-helpers.js";
+import type { Command } from "../../src/cli/command.js";
 import { splitWords } from "../../src/cli/completion/split-words.js";
 import { headingOf } from "../../src/cli/help-groups.js";
 import { makeProgram } from "../../src/cli/program.js";

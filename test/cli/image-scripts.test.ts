@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { CONSOLE_CONSUMER, consumerOptions } from "../../src/cli/image/console-consumer.js";
 import * as scripts from "../../src/cli/image/kafka-script-translations.js";
-import { ToolArguments } from "../../src/cli/image/kafka-script-argument-parser.js";
+import { ToolArguments } from "../../src/cli/image/tool-arguments.js";
 import { formatLine } from "../../src/tools/records/consume-format-string.js";
 
 const { CONSUMER_GROUPS: GROUPS, CONSOLE_PRODUCER: PRODUCER, CONFIGS, LEADER_ELECTION, ACLS } = scripts;

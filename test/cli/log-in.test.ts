@@ -1,7 +1,7 @@
 /** A command logs in before it sends a request, and reports a refused login in one line. The test's own server can fail in every way. */
 import { afterAll, expect, test } from "vitest";
 import { UserError, Retriable } from "../../src/client/cluster/errors.js";
-import { type ClientSecurity, KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { type ClientSecurity, KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
 import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../src/protocol/wire/messages/17-sasl-handshake.js";

@@ -1,7 +1,7 @@
 /** Without a quorum or a broker, a command reports it within 3 s, with the missing nodes; requests that need a decision are not sent. */
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createTopic } from "../../src/tools/cluster/topics.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/tools/voters/await-quorum-leader.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";

@@ -1,5 +1,5 @@
 /** What `npm start` does with options that were meant for the cluster: npm keeps those before `--`, and a note explains it. */
-import { Command } from "../../src/cli/shared-command-helpers.js";
+import { Command } from "../../src/cli/command.js";
 import { expect, test } from "vitest";
 import { devCommand } from "../../src/cli/commands/dev.js";
 import { intendedCommand } from "../../src/cli/dev/npm-swallowed-options.js";

@@ -1,7 +1,7 @@
 /** An operator's commands in a simulated cluster whose clients write: in virtual time, on a machine of their own, and the history of all clients is judged at the end. */
 import { expect } from "vitest";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -11,7 +11,7 @@ import type { Plan } from "../../src/testing/simulator/plan/plan-schema.js";
 import type { Run } from "../../src/testing/simulator/run-types.js";
 import { runPlan } from "../../src/testing/simulator/run-plan.js";
 import { Workload } from "../../src/testing/simulator/workload/workload.js";
-import type { SimWorld } from "../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../src/testing/sim-host/sim-world.js";
 import { clusterState } from "../../src/tools/reassign/cluster-state.js";
 
 type ClientPlan = Plan["clients"][number];

@@ -1,6 +1,6 @@
 /** `kontiki produce` while many partitions fail, in virtual time. */
 import { expect, onTestFinished, test } from "vitest";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { ERROR_CODES } from "../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../src/protocol/wire/messages/00-produce.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";

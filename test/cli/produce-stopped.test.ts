@@ -1,6 +1,6 @@
 /** `kontiki produce` that is stopped while a response is pending: it ends soon, and reports what is known of each line. */
 import { afterAll, expect, test } from "vitest";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { produce } from "../../src/tools/records/produce.js";
 import { ProduceRequest, ProduceResponse } from "../../src/protocol/wire/messages/00-produce.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";

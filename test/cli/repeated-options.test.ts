@@ -2,7 +2,7 @@
 import { type EventEmitter, getEventListeners } from "node:events";
 import { expect, test, vi } from "vitest";
 import { makeProgram } from "../../src/cli/program.js";
-import type { Command, Option } from "../../src/cli/shared-command-helpers.js";
+import type { Command, Option } from "../../src/cli/command.js";
 import * as stdio from "../../src/platform/host/process/args-env-stdio.js";
 
 vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) => ({

@@ -9,7 +9,7 @@ import { listQuotas } from "../../src/tools/access/quotas.js";
 import { rulesOf } from "../../src/tools/access/acl-options.js";
 import { deleteUser, listUsers, setPassword } from "../../src/tools/access/users.js";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { check } from "../../src/tools/cluster/check-connectivity.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { createTopic, listTopics } from "../../src/tools/cluster/topics.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../src/client/cluster/errors.js";
 import { drawOptions, replayCommand, simulate, type SimulateOptions } from "../../src/cli/simulate/simulate.js";
-import { LiveLine } from "../../src/cli/output/progress-line.js";
+import { LiveLine } from "../../src/cli/output/live-line.js";
 
 const good = { coordination: "raft", faults: "swarm" } as const;
 const options: SimulateOptions = { ...good, seed: "1", seeds: 1 };

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { startCluster } from "../../src/node/in-process-cluster.js";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../src/client/cluster/errors.js";
 import { check } from "../../src/tools/cluster/check-connectivity.js";
 import { listTopics } from "../../src/tools/cluster/topics.js";

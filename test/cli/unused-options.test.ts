@@ -1,5 +1,5 @@
 /** No option is dropped in silence beside another one. */
-import { Command } from "../../src/cli/shared-command-helpers.js";
+import { Command } from "../../src/cli/command.js";
 import { afterEach, expect, test, vi } from "vitest";
 import * as process from "../../src/platform/host/process/args-env-stdio.js";
 import { quotasCommands } from "../../src/cli/commands/quotas.js";

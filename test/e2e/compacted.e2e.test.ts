@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Kafka, logLevel, type Consumer } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { stampBase } from "../../src/protocol/records/batch.js";
-import { buildBatch } from "../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../src/protocol/records/build-batch.js";
 import { emptyBatch } from "../broker/log/world.js";
 import { ProcessCluster, until } from "./cluster.js";
 

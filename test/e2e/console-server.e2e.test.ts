@@ -2,7 +2,7 @@
 import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../src/tools/access/acls.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../src/tools/common/parse-option-values.js";
 import { makeClientWorld } from "../../src/platform/host/client-library-runtime.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";

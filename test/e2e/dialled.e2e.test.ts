@@ -2,7 +2,7 @@
 import { connect as connectTls } from "node:tls";
 import { once } from "node:events";
 import { afterEach, expect, test } from "vitest";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { check } from "../../src/tools/cluster/check-connectivity.js";
 import { machineName } from "../../src/platform/host/process/canonical-hostname.js";
 import {

@@ -4,7 +4,7 @@
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
-import type { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { createRules, setQuotas } from "../broker/server/bulk-requests.js";
 import { withClient } from "../broker/server/client.js";
 import { until } from "./cluster.js";

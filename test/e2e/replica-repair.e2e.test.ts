@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { SeededRandom } from "../../src/testing/sim-host/seeded-random.js";
-import { loggedRecords, newestOf } from "../../src/testing/simulator/probes/records-and-transaction-outcomes.js";
+import { loggedRecords, newestOf } from "../../src/testing/simulator/probes/transaction-outcomes.js";
 import { retryUntil, until } from "../wait.mjs";
 import { ProcessCluster } from "./cluster.js";
 import { DAMAGE_KINDS, drawDamage, readSegments, type Segment } from "./segment-damage.js";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { nodeSettings } from "../../src/node/dev-settings.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { openLog } from "../../src/platform/host/logging/logger.js";
 import { NO_RPC } from "../../src/platform/host/rpc/no-rpc.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { listTopics } from "../../src/tools/cluster/topics.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { SECURITY_PROTOCOLS, type SecurityProtocol } from "../../src/protocol/security/listener-security.js";

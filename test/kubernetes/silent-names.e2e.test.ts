@@ -13,7 +13,7 @@ const { Worker, isMainThread, workerData } = require("node:worker_threads");
 const dgram = require("node:dgram");
 const fs = require("node:fs");
 const { nameResolver } = require("./host/network/name-resolver.js");
-const { dataGate } = require("./host/threads/libuv-pool-limiter.js");
+const { dataGate } = require("./host/threads/thread-pool-limiter.js");
 const { execFileSync } = require("node:child_process");
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const until = performance.now() + 4000;

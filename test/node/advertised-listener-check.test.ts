@@ -9,7 +9,7 @@ import {
 } from "../../src/protocol/wire/messages/32-describe-configs.js";
 import { Simulation } from "../../src/testing/sim-host/simulation.js";
 import type { LogFields, Logger } from "../../src/platform/world/logger.js";
-import type { World } from "../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../src/platform/world/world.js";
 import { answering, fakeBroker } from "../cli/fake-broker.js";
 
 interface Line {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import type { ApiCall, ApiSettings, LogLine } from "../../src/node/console/worker-message-types.js";
-import { ApiThread, type ThreadOptions } from "../../src/node/console/worker-thread-manager.js";
+import { ApiThread, type ThreadOptions } from "../../src/node/console/api-thread.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-thread-"));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -20,7 +20,7 @@ function beside(folder: string, mount: string, metas: Readonly<Record<string, st
     names: files.flatMap((file) => (file.startsWith(`${path}/`) ? file.slice(path.length).split("/").slice(1, 2) : [])),
     meta: metas[path] ?? null,
   });
-  return findExistingKafkaData([folder], { mounts: ["/", mount], look });
+  return findExistingKafkaData([folder], { mounts: ["/", mount], inspect: look });
 }
 
 const record = (state: TakeoverState, into: string): TakenOver => ({

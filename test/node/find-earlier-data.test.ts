@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { checkBootstrap, findEarlierData, type DataPlaces } from "../../src/node/find-earlier-data.js";
+import { checkBootstrap, findEarlierData, type DataDirectories } from "../../src/node/find-earlier-data.js";
 
 type Files = Readonly<Record<string, string>>;
 
@@ -12,7 +12,7 @@ const OWNED = `${NEW}cluster.id=c\n`;
 const LOG = { "b/orders-0/partition.metadata": "" };
 
 /** A controller with two log directories and a separate metadata directory. */
-function node(files: Files): DataPlaces {
+function node(files: Files): DataDirectories {
   const root = mkdtempSync(join(tmpdir(), "kontiki-earlier-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {

@@ -1,7 +1,7 @@
 /** What a node says of itself while it starts, recovers, catches up, and when one of its threads is stuck. */
 import { afterEach, describe, expect, test } from "vitest";
-import { CatchingUp } from "../../src/node/startup-isr-readiness.js";
-import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/health-and-metrics-routes.js";
+import { CatchUpReadiness } from "../../src/node/catch-up-readiness.js";
+import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/serve-routes.js";
 import { nodeId } from "../../src/platform/base/branded-id-types.js";
 import { decideReassignments } from "../../src/controller/coordination/decide/reassign.js";
 import { decideCreateTopics } from "../../src/controller/coordination/decide/topics.js";
@@ -132,7 +132,7 @@ describe("catching up", () => {
         return model.image.broker(ME)?.epoch ?? null;
       },
     };
-    return { told, catching: new CatchingUp(ME, broker, maxMs, (missing) => told.push(missing)) };
+    return { told, catching: new CatchUpReadiness(ME, broker, maxMs, (missing) => told.push(missing)) };
   }
 
   test("a broker without replicas is there at once", () => expect(comer(cluster([])).catching.awaits(0)).toBeNull());

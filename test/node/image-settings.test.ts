@@ -9,7 +9,7 @@ import { addBitnamiStores } from "../../src/node/container-image/bitnami.js";
 import { imageSettings } from "../../src/node/container-image/image-settings.js";
 import { processConfig } from "../../src/node/process-config.js";
 import { readScramUser } from "../../src/cli/image/start-script-emulation.js";
-import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/kafka-script-argument-parser.js";
+import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
 import { containerBroker } from "../../src/cli/connect/container-default-broker.js";
 import { checkWritable } from "../../src/node/data-directory-checks.js";
 import type { ShellOutput } from "../../src/platform/host/process/run-shell-command.js";

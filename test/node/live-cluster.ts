@@ -1,6 +1,6 @@
 /** Nodes 1 to n in simulated time, for tests that ask a whole cluster something. */
 import type { NodeId } from "../../src/platform/base/branded-id-types.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import type { MetadataImage } from "../../src/controller/metadata/image-interfaces.js";
 import { initCodecs } from "../../src/protocol/records/compression-codecs.js";
 import type { MachineOptions } from "../../src/testing/sim-host/machine.js";

@@ -1,9 +1,9 @@
 /** Nodes of one settings file in simulated time, as pods of a set have it: found by number, started and ended one by one. Each has a machine of its own. */
 import type { BrokerRole } from "../../src/node/broker-role.js";
 import type { ControllerRole } from "../../src/node/controller-role.js";
-import { KafkaClient, type Address } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient, type Address } from "../../src/client/cluster/kafka-client.js";
 import { initCodecs } from "../../src/protocol/records/compression-codecs.js";
-import type { SimWorld } from "../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../src/testing/sim-host/sim-world.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "../../src/testing/simulator/cluster/node.js";
 import { LiveStage } from "../testing/sim-host/live-stage.js";
 

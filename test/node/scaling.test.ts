@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
 import { drainBrokers } from "../../src/tools/reassign/drain.js";
-import type { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../src/tools/reassign/move-topic.js";
 import { scale } from "../../src/tools/scale/scale.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";

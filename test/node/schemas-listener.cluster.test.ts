@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { alterUserScramCredentials } from "../../src/client/admin/users.js";
-import { KafkaClient } from "../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { type Cluster, startCluster } from "../../src/node/in-process-cluster.js";
 import { LIMITS } from "../../src/node/schemas/registry-http-server.js";
 import { makeClientWorld } from "../../src/platform/host/client-library-runtime.js";

@@ -1,6 +1,6 @@
 /** `npm run check` fails if one of the marked lines compiles. */
 import { expectTypeOf, test } from "vitest";
-import type { BrokerSettings } from "../../src/broker/server/broker-settings-view.js";
+import type { BrokerSettings } from "../../src/broker/server/broker-settings.js";
 import type { DecideContext } from "../../src/controller/coordination/decide/context.js";
 import type { SettingsReader } from "../../src/controller/metadata/broker-settings.js";
 import { groupNumber } from "../../src/controller/metadata/group-settings.js";

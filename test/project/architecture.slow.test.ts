@@ -27,11 +27,11 @@ import { source, type Source } from "./architecture/source.js";
 
 /** Where each outside package is imported: one file, or one for each folder that may not see the other. */
 const HOMES: { readonly [name: string]: readonly string[] } = {
-  "@grpc/grpc-js": ["src/platform/host/rpc/grpc-client.ts", "src/platform/host/rpc/grpc-server.ts"],
+  "@grpc/grpc-js": ["src/platform/host/rpc/grpc-dialer.ts", "src/platform/host/rpc/grpc-listener.ts"],
   pino: ["src/platform/host/logging/logger.ts"],
   "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
   koffi: ["src/platform/host/libc-loader.ts"],
-  commander: ["src/cli/shared-command-helpers.ts"],
+  commander: ["src/cli/command.ts"],
   ajv: ["src/protocol/schemas/json/meta-schema.ts"],
   msgpackr: [
     "src/broker/tier/object-formats.ts",
@@ -234,7 +234,7 @@ describe("the rules themselves", () => {
       checkModuleState(one(text, SIM_OUTSIDE)),
     ]).toEqual([[], [], []]);
     for (const check of [checkModules, checkGlobals, checkModuleState])
-      expect(check(one(text, "src/testing/sim-host/process-disk-api.ts"))).toHaveLength(1);
+      expect(check(one(text, "src/testing/sim-host/sim-disk.ts"))).toHaveLength(1);
   });
 
   test.each([

@@ -4,7 +4,7 @@
  */
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { CoordinatorRecord } from "../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../shards/coordinator-shard.js";
 import * as classic from "./classic/committed-offset-rules.js";
 import { classicBytes, isVacant as isClassicVacant, type Group as ClassicGroup } from "./classic/group.js";
 import { groupRecord } from "./group-records.js";

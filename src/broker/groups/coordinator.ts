@@ -3,7 +3,7 @@
  * handlers translate from and to Kafka's protocol. Each request goes to its group's shard (one partition of
  * `__consumer_offsets`), and `shards/coordinator-runtime.ts` determines when the response may be sent.
  *
- *   offsets-partition-coordinator.ts  the groups of one partition, and the logic for all group types:
+ *   group-coordinator-shard.ts  the groups of one partition, and the logic for all group types:
  *                                     offsets, expiry, deletion
  *   classic/                          the state machine for classic groups, and a driver that performs its effects
  *   consumer/                         consumer groups (KIP-848), explained in consumer/group.ts
@@ -25,7 +25,7 @@ import type { TransactionalProducer } from "../replication/transaction-verifier.
 import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
 import { InternalTopicCreation } from "../shards/internal-topic-creation.js";
 import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/coordinator-runtime.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { COMMITTED_OFFSETS } from "../../platform/base/stable-error-message-phrases.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoiningMember } from "./classic/join.js";
@@ -52,10 +52,10 @@ import {
   type ListedGroup,
 } from "./describe.js";
 import { expirePeriodically } from "./offset-expiration.js";
-import { GroupCoordinatorShard } from "./offsets-partition-coordinator.js";
+import { GroupCoordinatorShard } from "./group-coordinator-shard.js";
 import { BATCH_MAX_BYTES } from "./group-store.js";
 import { describeHistory, type HistoryDescription } from "./history/describe.js";
-import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/rebalance-history.js";
+import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/group-history.js";
 import type { Sender } from "./history/rebalance-recorder.js";
 import { checkFetch } from "./any-group-type-helpers.js";
 import type { Caller, Client, MemberName } from "./member.js";
@@ -64,11 +64,11 @@ import { OffsetRecords } from "./offset-record-parser.js";
 import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
 import type { Postponement } from "./clock-skip-member-deadlines.js";
-import { Movements } from "./committed-offset-history.js";
+import { OffsetHistory } from "./offset-history.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
-import { ShareGroupService, type ShareParts } from "./share/group-coordinator-api.js";
-import { ownCopy } from "./heap-size-estimates.js";
-import { StreamsGroupService } from "./streams/group-coordinator-api.js";
+import { ShareGroupService, type ShareParts } from "./share/share-group-service.js";
+import { ownCopy } from "./heap-bytes.js";
+import { StreamsGroupService } from "./streams/streams-group-service.js";
 
 const LOAD_BYTES = 1024 * 1024;
 /** A classic group is one record with all its members and their assignments: ten thousand take some 2 MiB. */
@@ -129,7 +129,12 @@ export class GroupCoordinator {
       spansEpochs: true,
       share: "groups",
       shard: (memory) =>
-        new GroupCoordinatorShard(world, limits, { ...options, memory, movements: new Movements(progress) }, history),
+        new GroupCoordinatorShard(
+          world,
+          limits,
+          { ...options, memory, movements: new OffsetHistory(progress) },
+          history,
+        ),
       loadBytes: LOAD_BYTES,
       batchMaxBytes: BATCH_MAX_BYTES,
       recordMaxBytes: GROUP_MAX_BYTES,
@@ -169,8 +174,8 @@ export class GroupCoordinator {
 
   /** Returns the group's coordinator on the client's listener. The first call creates `__consumer_offsets`. */
   find(groupId: string, listener: string): CoordinatorLocation {
-    const place = findCoordinator(this.#coordination.image, OFFSETS_TOPIC, groupId, listener);
-    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#offsetsTopic.begin());
+    const coordinator = findCoordinator(this.#coordination.image, OFFSETS_TOPIC, groupId, listener);
+    return coordinator ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#offsetsTopic.begin());
   }
 
   /** See `CoordinatorRuntime.whenLoaded`. */

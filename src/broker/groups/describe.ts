@@ -5,7 +5,7 @@ import type { GroupEntry, GroupStore } from "./group-store.js";
 import { summaryOf, type AnyGroup } from "./any-group-type-helpers.js";
 import type { Client, MemberName } from "./member.js";
 import { eachOffset, type TopicPartition } from "./offsets.js";
-import type { Progress } from "./committed-offset-history.js";
+import type { Progress } from "./offset-history.js";
 import { uncommittedPartitions } from "./partitions-without-committed-offsets.js";
 
 export interface GroupDescription {

@@ -15,13 +15,13 @@ import {
   OFFSET_COMMIT_KEY,
   prefixOf,
 } from "../../protocol/wire/internal/version-prefix.js";
-import type { CoordinatorRecord } from "../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../shards/coordinator-shard.js";
 import { NO_RECORD, type StoredGroup } from "./classic/group.js";
 import type { KeyedChange } from "./server-assigned/group-type-interface.js";
 import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./server-assigned/group-type-registry.js";
 import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-record-parser.js";
 import type { Committed } from "./offsets.js";
-import { ownCopy } from "./heap-size-estimates.js";
+import { ownCopy } from "./heap-bytes.js";
 
 export type OffsetValue = Omit<Committed, "at">;
 

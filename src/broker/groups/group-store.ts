@@ -4,22 +4,22 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { ProtocolError } from "../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../protocol/wire/message.js";
 import { ShardMemory } from "../shards/coordinator-memory-accounting.js";
-import { PendingReplies, type Reply } from "../shards/replies-awaiting-commit.js";
+import { PendingReplies, type Reply } from "../shards/pending-replies.js";
 import type {
   CoordinatorLog,
   CoordinatorRecord,
   CoordinatorWrite,
   StoredRecord,
   WritingTransaction,
-} from "../shards/coordinator-state-machine-interfaces.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+} from "../shards/coordinator-shard.js";
+import type { World } from "../../platform/world/world.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";
 import { GroupMemory, type Accounted } from "./group-memory.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
-import type { GroupHistory } from "./history/rebalance-history.js";
+import type { GroupHistory } from "./history/group-history.js";
 import { isVacant, tombstonesOf, type AnyGroup } from "./any-group-type-helpers.js";
 import type { Written } from "./member.js";
 import type { KeyedChange } from "./server-assigned/group-type-interface.js";
@@ -39,7 +39,7 @@ import {
   type OffsetBook,
   type TopicPartition,
 } from "./offsets.js";
-import { Movements, noteCommit, noteTransaction, type Progress } from "./committed-offset-history.js";
+import { OffsetHistory, noteCommit, noteTransaction, type Progress } from "./offset-history.js";
 
 export interface GroupEntry extends Accounted {
   group: AnyGroup;
@@ -48,7 +48,7 @@ export interface GroupEntry extends Accounted {
   queuedOffsets: number;
   end: number; // The offset after the last group metadata record that this coordinator appended.
   history: GroupHistory | null; // Null until the first request from a member.
-  topicDeletions: number; // The number of topic deletions applied to this group (deleted-topic-offset-cleanup.ts).
+  topicDeletions: number; // The number of topic deletions applied to this group (deleted-topic-cleanup.ts).
   progress: Progress | undefined; // Undefined until the group's first commit on this coordinator.
 }
 
@@ -70,7 +70,7 @@ export function tombstonesMax(groupId: string): number {
 
 export interface StoreParts {
   readonly memory?: ShardMemory;
-  readonly movements?: Movements;
+  readonly movements?: OffsetHistory;
   /** Shards share the parser, since it has a cache. */
   readonly offsetRecords?: OffsetRecords;
 }
@@ -82,7 +82,7 @@ export class GroupStore {
   /** The number of metadata changes that have deleted topics. */
   topicDeletions = 0;
   readonly memory: GroupMemory;
-  readonly movements: Movements;
+  readonly movements: OffsetHistory;
   readonly #offsetRecords: OffsetRecords;
   readonly #openIn = new Map<bigint, Set<string>>(); // groups with offsets in an open transaction, by producer id
   readonly #replies = new PendingReplies();
@@ -94,7 +94,7 @@ export class GroupStore {
     parts: StoreParts = {},
   ) {
     this.memory = new GroupMemory(parts.memory ?? new ShardMemory());
-    this.movements = parts.movements ?? new Movements();
+    this.movements = parts.movements ?? new OffsetHistory();
     this.#offsetRecords = parts.offsetRecords ?? new OffsetRecords();
   }
 

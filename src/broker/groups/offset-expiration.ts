@@ -5,13 +5,13 @@
  */
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
 import type { CoordinatorRuntime } from "../shards/coordinator-runtime.js";
-import type { CoordinatorShard } from "../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorShard } from "../shards/coordinator-shard.js";
 import type { GroupEntry } from "./group-store.js";
 import { expiryBase } from "./any-group-type-helpers.js";
 import { isOpen, type eachOffset, type TopicPartition } from "./offsets.js";
 
 /** The number of offsets to check before yielding. A group may have a million. */
-const LOOKED_AT_MAX = 10_000;
+const EXAMINED_MAX = 10_000;
 
 interface ExpiringShard extends CoordinatorShard {
   readonly store: { readonly groups: ReadonlyMap<string, unknown> };
@@ -64,7 +64,7 @@ export function expiredOffsets(
   if (since === null) return { expired: [], checked: 0, isDone: true };
   const expired: TopicPartition[] = [];
   let checked = 0;
-  for (; checked < LOOKED_AT_MAX && expired.length < options.max; checked++) {
+  for (; checked < EXAMINED_MAX && expired.length < options.max; checked++) {
     const next = offsets.next();
     if (next.done === true) return { expired, checked, isDone: true };
     const { topic, partition, value } = next.value;

@@ -6,10 +6,10 @@
 import { NO_UUID, uuidFromBytes, type Uuid } from "../../platform/base/branded-id-types.js";
 import { OffsetCommitValue } from "../../protocol/wire/internal/offset-commit-records.js";
 import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire/internal/version-prefix.js";
-import { ProtocolError, Reader } from "../../protocol/wire/message-declaration-dsl.js";
-import type { StoredRecord } from "../shards/coordinator-state-machine-interfaces.js";
+import { ProtocolError, Reader } from "../../protocol/wire/message.js";
+import type { StoredRecord } from "../shards/coordinator-shard.js";
 import type { Committed } from "./offsets.js";
-import { ownCopy } from "./heap-size-estimates.js";
+import { ownCopy } from "./heap-bytes.js";
 
 const SLOTS = 1 << 12;
 const KEPT_MAX_BYTES = 256;

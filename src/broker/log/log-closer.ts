@@ -2,7 +2,7 @@
 import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { LogAppender } from "./append/log-appender.js";
 import type { LogWriter } from "./append/log-writer.js";
-import type { LogSaver } from "./files/save-indexes-and-snapshots.js";
+import type { LogSaver } from "./files/log-saver.js";
 import type { LogState } from "./log-state.js";
 
 export class LogCloser {

@@ -11,7 +11,7 @@
 import { assert, InvariantError } from "../../platform/base/assert.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
 import { DiskFault } from "../../platform/world/disk.js";
-import type { CompactedMark } from "./compact/compacted-offset-checkpoint.js";
+import type { CompactionCheckpoint } from "./compact/compaction-checkpoint.js";
 import type { PooledFile } from "./files/file-pool.js";
 import { CorruptionState } from "./repair/corruption-state.js";
 import type { RecoveredLog } from "./recover/recovered-log.js";
@@ -19,8 +19,8 @@ import type { LeaderEpochCache } from "./leader-epoch-cache.js";
 import { LogError, type LogSettings, type TieredRange } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
 import { readMarker, type Marker } from "./producers/aborted-transaction-index-format.js";
-import type { Producers } from "./producers/producer-state.js";
-import { RecentBatches } from "./read/recent-batch-position-cache.js";
+import type { ProducerStateManager } from "./producers/producer-state-manager.js";
+import { BatchPositionCache } from "./read/batch-position-cache.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { Segment } from "./segment.js";
 import { RecentWrites } from "./read/page-cache-residency-estimate.js";
@@ -36,10 +36,10 @@ class MutableLogState {
   readonly segments: readonly Segment[];
   readonly epochs: Pick<LeaderEpochCache, "entries" | "last" | "endOf" | "epochAt" | "encode">;
   /** The positions of the newest batches. Cleared whenever positions change. */
-  readonly tail: Pick<RecentBatches, "find" | "at">;
+  readonly tail: Pick<BatchPositionCache, "find" | "at">;
   readonly bookmarks = new ReadPositionCache();
   /** Reflects the batches below `end`, except during a truncation. */
-  producers: Producers;
+  producers: ProducerStateManager;
 
   /** The log start offset. Invariant: start <= end. It may exceed durableEnd and writtenEnd after DeleteRecords. */
   start: number;
@@ -81,7 +81,7 @@ class MutableLogState {
 
   readonly #segments: Segment[];
   readonly #epochs: LeaderEpochCache;
-  readonly #tail = new RecentBatches();
+  readonly #tail = new BatchPositionCache();
   readonly #recent: RecentWrites;
   /** Open files outside `segments`: removed segments that may still be read, and the output of compaction. */
   readonly #otherFiles = new Set<OpenFile>();
@@ -133,9 +133,9 @@ class MutableLogState {
 
   /** The end offset and last epoch of the part of the log that precedes the first corrupt range. */
   get intact(): { readonly end: number; readonly lastEpoch: number } {
-    const place = this.corruption.ranges.find((one) => one.next > this.start);
-    if (place === undefined) return { end: this.end, lastEpoch: this.epochs.last };
-    return { end: Math.max(place.base, this.start), lastEpoch: this.epochs.epochAt(place.base - 1) };
+    const range = this.corruption.ranges.find((one) => one.next > this.start);
+    if (range === undefined) return { end: this.end, lastEpoch: this.epochs.last };
+    return { end: Math.max(range.base, this.start), lastEpoch: this.epochs.epochAt(range.base - 1) };
   }
 
   /** @throws LogError "closed" */
@@ -321,7 +321,7 @@ class MutableLogState {
     this.epochsVersion++;
   }
 
-  replaceProducers(rebuilt: Producers): void {
+  replaceProducers(rebuilt: ProducerStateManager): void {
     this.#checkTruncatable();
     this.producers.release();
     this.producers = rebuilt;
@@ -358,7 +358,7 @@ class MutableLogState {
   // ---- compaction
 
   /** Raises the compaction mark in memory. The writer saves it before the next batch. */
-  noteCompacted(to: number, mark: CompactedMark): void {
+  noteCompacted(to: number, mark: CompactionCheckpoint): void {
     if (to <= this.compactedTo) return;
     mark.raise(to);
     this.compactedTo = to;
@@ -417,7 +417,7 @@ class MutableLogState {
   }
 
   /** @param producers the complete state, or null if the replay has failed or did not concern the producers */
-  finishReplay(producers: Producers | null): void {
+  finishReplay(producers: ProducerStateManager | null): void {
     this.corruption.finishReplay(producers !== null);
     this.layout++;
     if (producers === null) return;

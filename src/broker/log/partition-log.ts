@@ -35,9 +35,9 @@ import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
 import type { DiskSpaceState } from "./directory/free-space-levels.js";
-import { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
+import { DerivedFiles } from "./files/derived-files.js";
 import { partitionDirName } from "./files/file-names.js";
-import { LogSaver } from "./files/save-indexes-and-snapshots.js";
+import { LogSaver } from "./files/log-saver.js";
 import { inspectLog } from "./inspect-log.js";
 import { LogCloser } from "./log-closer.js";
 import { LogTaskQueue } from "./log-task-queue.js";
@@ -47,7 +47,7 @@ import type { AbortedTransaction } from "./producers/aborted-transaction-index-f
 import { isDuplicate } from "./producers/sequence-and-epoch-checks.js";
 import { readNow } from "./read/pooled-buffer-reads.js";
 import { findAllAborted } from "./read/find-aborted.js";
-import { IndexChecks } from "./read/corrupt-index-rebuild.js";
+import { IndexVerifier } from "./read/index-verifier.js";
 import type { PlanOptions } from "./read/locate-batches-to-read.js";
 import { ReadPlanner } from "./read/read-planner.js";
 import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
@@ -83,7 +83,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
   readonly #services: DirectoryServices;
   readonly #state: LogState;
-  readonly #lane: LogTaskQueue;
+  readonly #queue: LogTaskQueue;
   readonly #saver: LogSaver;
   readonly #writer: LogWriter;
   readonly #appender: LogAppender;
@@ -103,15 +103,27 @@ export class PartitionLog implements CheckpointedLog {
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
     const files = new DerivedFiles(services, options.directory, recovered.snapshots);
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
-    const lane = (this.#lane = new LogTaskQueue(state, () => this.#closer.giveUp()));
+    const taskQueue = (this.#queue = new LogTaskQueue(state, () => this.#closer.giveUp()));
     const appender = (this.#appender = new LogAppender(services, state, files, writer, this));
-    const logStart = (this.#logStart = new LogStart(services, state, files, writer, lane, recovered.startMarker));
+    const logStart = (this.#logStart = new LogStart(services, state, files, writer, taskQueue, recovered.startMarker));
     this.#saver = new LogSaver(services, state, files);
     this.#closer = new LogCloser(state, writer, appender, this.#saver);
-    this.#truncation = new Truncation(services, state, files, writer, logStart, lane, (at) => this.repair.mark(at));
-    const checks = new IndexChecks(state, lane);
+    this.#truncation = new Truncation(services, state, files, writer, logStart, taskQueue, (at) =>
+      this.repair.mark(at),
+    );
+    const checks = new IndexVerifier(state, taskQueue);
     this.#planner = new ReadPlanner(state, checks);
-    this.parts = { services, state, files, writer, lane, appender, logStart, checks, alone: lane.whileOpen.bind(lane) };
+    this.parts = {
+      services,
+      state,
+      files,
+      writer,
+      taskQueue,
+      appender,
+      logStart,
+      checks,
+      alone: taskQueue.whileOpen.bind(taskQueue),
+    };
     this.compaction = new LogCompaction(this.parts);
     this.repair = new LogRepair(this.parts, this.compaction, this.topicId);
   }
@@ -402,7 +414,7 @@ export class PartitionLog implements CheckpointedLog {
    * it. On a full disk, `durableStart` may follow later.
    */
   raiseStart(to: Offset): Promise<void> {
-    return this.#lane.run(() => this.#logStart.raise(to, () => this.#appender.roll()));
+    return this.#queue.run(() => this.#logStart.raise(to, () => this.#appender.roll()));
   }
 
   /** Oldest first; the last is the active one. */
@@ -414,12 +426,12 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Rolls the active segment, so that it can be deleted. */
   closeSegment(): Promise<void> {
-    return this.#lane.unlessWaiting(() => this.#logStart.closeSegment(() => this.#appender.roll()));
+    return this.#queue.unlessWaiting(() => this.#logStart.closeSegment(() => this.#appender.roll()));
   }
 
   /** Like `raiseStart`, but also deletes the segment files before it resolves. */
   deleteBelow(to: Offset): Promise<void> {
-    return this.#lane.unlessWaiting(() => this.#logStart.deleteBelow(to));
+    return this.#queue.unlessWaiting(() => this.#logStart.deleteBelow(to));
   }
 
   /** Applies new settings to subsequent operations. */
@@ -433,7 +445,7 @@ export class PartitionLog implements CheckpointedLog {
    */
   async maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
     if (!(await this.#logStart.verifyExpired(this.parts.checks, options.nowMs, (at) => this.repair.mark(at)))) return;
-    return this.#lane.unlessWaiting(async () => {
+    return this.#queue.unlessWaiting(async () => {
       await this.#saver.expireProducers(options.nowMs);
       if (this.#state.closed) return;
       const { active, settings } = this.#state;
@@ -470,7 +482,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Like `raiseStart`, but skipped if the log is closed or waiting for disk space. */
   dropLocal(to: number): Promise<void> {
-    return this.#lane.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
+    return this.#queue.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
   }
 
   /**
@@ -491,7 +503,7 @@ export class PartitionLog implements CheckpointedLog {
   // ---- checkpoints and closing
 
   saveForCheckpoint(): Promise<void> {
-    return this.#lane.unlessWaiting(() => this.#saver.saveForCheckpoint());
+    return this.#queue.unlessWaiting(() => this.#saver.saveForCheckpoint());
   }
 
   /**
@@ -499,13 +511,13 @@ export class PartitionLog implements CheckpointedLog {
    * closes the log as a crash would.
    */
   stopWaiting(): void {
-    this.#lane.stopWaiting();
+    this.#queue.stopWaiting();
   }
 
   /** Syncs the log, saves its derived files, and closes it. On a full disk, unwritten batches are dropped. */
   close(): Promise<void> {
     this.stopWaiting();
-    return this.#lane.whileOpen(() => this.#closer.close());
+    return this.#queue.whileOpen(() => this.#closer.close());
   }
 
   /** Closes the log without saving, because its directory is about to be renamed. */
@@ -513,7 +525,7 @@ export class PartitionLog implements CheckpointedLog {
     this.stopWaiting();
     const ended = this.#closer.abandon();
     ended.catch(() => undefined); // it may fail before the serial queue awaits it
-    return this.#lane.run(() => ended.then(() => this.#closer.stop()));
+    return this.#queue.run(() => ended.then(() => this.#closer.stop()));
   }
 
   inspect() {
@@ -521,7 +533,7 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   #truncating(work: () => Promise<void>): Promise<void> {
-    return this.#lane.whileOpen(async () => {
+    return this.#queue.whileOpen(async () => {
       this.#state.beginTruncation();
       await work();
       this.#state.finishTruncation();

@@ -3,11 +3,11 @@ import { asBuffer, concatBytes } from "../../platform/base/bytes.js";
 import { crc32c } from "../../platform/base/crc32c.js";
 import { segmentName } from "./files/file-names.js";
 import { syncDerivedFile } from "./files/small-files.js";
-import type { DerivedFiles } from "./files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "./files/derived-files.js";
 import { type EpochStart, LeaderEpochCache } from "./leader-epoch-cache.js";
 import type { LogState } from "./log-state.js";
 import { encodeBatches, encodeSnapshot, readProducers } from "./producers/producer-snapshot.js";
-import type { Producers } from "./producers/producer-state.js";
+import type { ProducerStateManager } from "./producers/producer-state-manager.js";
 import { forAnotherClock, producersAt, rewind, rewindProducers, savedProducersAt } from "./producers/producers-at.js";
 import { AwaitsRepair } from "./types.js";
 
@@ -68,7 +68,7 @@ export async function rewindPoint(log: LogState, later: ResumePoint, offset: num
   return later.offset === offset ? later : pointOf(log, offset, await rewind(log, step.value, offset, true));
 }
 
-async function pointOf(log: LogState, offset: number, own: Producers): Promise<ResumePoint> {
+async function pointOf(log: LogState, offset: number, own: ProducerStateManager): Promise<ResumePoint> {
   const epochs = log.epochs.entries.filter(({ start }) => start < offset);
   const state = await forAnotherClock(log, own);
   return { offset, epochs, snapshot: encodeSnapshot(state), producers: encodeBatches(state) };

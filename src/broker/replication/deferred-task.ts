@@ -1,7 +1,7 @@
 /** A task that runs after a delay when requested. It has no timer until then, so an idle broker does no work. */
 import { boundedDelayMs } from "../../platform/base/clamp-timer-delay.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 /** The minimum delay between two runs, regardless of the configured delay. */
 const REST_MS = 10;

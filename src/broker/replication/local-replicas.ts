@@ -1,5 +1,5 @@
 /**
- * Opens, configures, maintains and removes this broker's replicas and their logs. apply-metadata-to-replicas.ts decides
+ * Opens, configures, maintains and removes this broker's replicas and their logs. replica-assignments.ts decides
  * which replicas exist and what their roles are.
  */
 import { NO_TIERS, rowOf, type TopicTier } from "../../controller/metadata/tier-table.js";
@@ -9,12 +9,12 @@ import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { partitionDirName } from "../log/files/file-names.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
-import type { DirectorySlot } from "./disks/directory-state-and-placement.js";
+import type { DirectorySlot } from "./disks/directory-slot.js";
 import { DirectoriesWithoutTopicId } from "./disks/directories-without-topic-id.js";
 import { isElectable } from "./follower/replica-electability-checks.js";
 import { PartitionTaskQueues } from "./partition-task-queues.js";
@@ -22,7 +22,7 @@ import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
 import { marksOf } from "./replica-counts.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
-import type { ReplicaSignal } from "./replica-change-notifier.js";
+import type { ReplicaChangeNotifier } from "./replica-change-notifier.js";
 import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./request-types.js";
 import { Traffic } from "./topic-client-traffic-counters.js";
@@ -52,7 +52,7 @@ type NewLog = Parameters<LogDirectory["openLog"]>[0];
 export class LocalReplicas {
   readonly traffic: Traffic;
   /** The serial task queue of each partition. */
-  readonly lanes: PartitionTaskQueues;
+  readonly taskQueues: PartitionTaskQueues;
   readonly nonDurable: NonDurableReplicas;
   /** Called when a replica's log cannot be created because the disk is full. */
   onWaitForSpace: (which: LostLog) => void = () => undefined;
@@ -78,11 +78,11 @@ export class LocalReplicas {
   constructor(
     readonly world: World,
     readonly parts: ReplicaManagerParts,
-    readonly signal: ReplicaSignal,
+    readonly signal: ReplicaChangeNotifier,
   ) {
     const { settings, directories } = parts;
     this.traffic = new Traffic(world.clock.wallMs());
-    this.lanes = new PartitionTaskQueues(world);
+    this.taskQueues = new PartitionTaskQueues(world);
     this.nonDurable = new NonDurableReplicas(directories);
     this.#withoutId = new DirectoriesWithoutTopicId(directories, world.logger);
     this.#checkpointLater = new DeferredTask(
@@ -143,7 +143,7 @@ export class LocalReplicas {
   /** Returns the keys of a topic's partitions that exist on this broker or are being opened. */
   keysOf(topicId: Uuid, partitionCount: number): ReadonlySet<string> {
     const keys = Array.from({ length: partitionCount }, (_, partition) => keyOf(topicId, partition));
-    return new Set(keys.filter((key) => this.#held.has(key) || this.#found.has(key) || this.lanes.has(key)));
+    return new Set(keys.filter((key) => this.#held.has(key) || this.#found.has(key) || this.taskQueues.has(key)));
   }
 
   /** Opens all logs on disk. @returns the logs that may have lost synced records */
@@ -239,7 +239,7 @@ export class LocalReplicas {
     const { directories } = this.parts;
     const { topic, partition } = log;
     this.world.logger.warn({ topic, partition }, why);
-    this.lanes.leave(keyOf(log.topicId, partition), topic, async () => {
+    this.taskQueues.leave(keyOf(log.topicId, partition), topic, async () => {
       await this.#discard(
         log,
         log.close().then(() => directories.of(log).moveToStray(topic, partition)),
@@ -253,11 +253,11 @@ export class LocalReplicas {
     const key = keyOf(topicId, index);
     const present = this.#held.get(key);
     if (present !== undefined) return present;
-    await this.lanes.left(topic, index);
+    await this.taskQueues.left(topic, index);
     await this.#withoutId.clear(topic, index);
     // Coordinators do not wait behind the thousands of partitions that one request can create.
     const isUrgent = isInternalTopic(topic);
-    if (!isUrgent) await this.lanes.pace();
+    if (!isUrgent) await this.taskQueues.pace();
     if (!isWanted()) return null; // its disk may have failed meanwhile
     const rules = this.#rules(topic);
     const found = this.#found.get(key);
@@ -287,7 +287,7 @@ export class LocalReplicas {
   /** Creates a log. If the chosen disk fails, it retries on another, which is safe because the log has no records. */
   async #create(key: string, which: NewLog, isWanted: () => boolean): Promise<PartitionLog | null> {
     const { directories } = this.parts;
-    const slot = await directories.place(partitionDirName(which.topic, which.partition));
+    const slot = await directories.assignDirectory(partitionDirName(which.topic, which.partition));
     const onFull = () => {
       this.#waitingForSpace.add(key);
       this.onWaitForSpace(which);
@@ -312,7 +312,7 @@ export class LocalReplicas {
       log,
       replica
         .idle()
-        .then(() => this.lanes.pace())
+        .then(() => this.taskQueues.pace())
         .then(() => directories.of(log).deleteLog(log)),
     );
   }
@@ -325,7 +325,7 @@ export class LocalReplicas {
     const { directories } = this.parts;
     await this.#discard(
       log,
-      this.lanes.pace().then(() => directories.of(log).deleteLog(log)),
+      this.taskQueues.pace().then(() => directories.of(log).deleteLog(log)),
     );
   }
 
@@ -407,12 +407,12 @@ export class LocalReplicas {
       if (slice.isOver(replica.log.segments.length)) await slice.next();
       if (this.#closed) return;
       const active = replica.log.segments.at(-1);
-      if (this.#held.get(key) === replica && !this.lanes.has(key))
+      if (this.#held.get(key) === replica && !this.taskQueues.has(key))
         await this.parts.directories.attend(
           replica.log,
           replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
         );
-      if (this.#held.get(key) === replica && !this.lanes.has(key) && replica.log.bytes > 0)
+      if (this.#held.get(key) === replica && !this.taskQueues.has(key) && replica.log.bytes > 0)
         await this.parts.directories.attend(replica.log, replica.log.repair.checkFiles());
       if (replica.tier !== null) this.parts.tier?.checkRetention(replica);
       // A segment roll writes its files at the end of the tick, so the time slice does not account for that work.
@@ -430,7 +430,7 @@ export class LocalReplicas {
   async settle(): Promise<void> {
     this.#closed = true;
     await Promise.all([this.#checkpointLater.close(), this.#maintainLater.close()]);
-    await this.lanes.settled();
+    await this.taskQueues.settled();
     await Promise.all([...this.all].map((replica) => this.parts.directories.attend(replica.log, replica.idle())));
     await this.#writeHighWatermarks();
   }

@@ -3,7 +3,7 @@
  * The broker halts when the last directory fails.
  */
 import { assert } from "../../platform/base/assert.js";
-import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../platform/base/coalesced-task.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { isSamePath } from "../../platform/base/same-path.js";
@@ -12,7 +12,7 @@ import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { unlessExhausted } from "../../platform/world/full-disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { nodeCaches } from "../log/directory/directory-services.js";
 import { UnusableLogDirectory } from "../log/directory/directory-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
@@ -28,7 +28,7 @@ import {
   removedPaths,
   writeList,
 } from "./disks/persisted-log-directory-list.js";
-import { DirectorySlot, place, type SlotOptions } from "./disks/directory-state-and-placement.js";
+import { DirectorySlot, chooseDirectory, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/fsync-failure-markers.js";
 
 /** A log's directory is identified by the `DiskSpaceState` object that the two share. */
@@ -51,8 +51,8 @@ export class LogDirectories {
   readonly #bySpace = new WeakMap<DiskSpaceState, DirectorySlot>();
   readonly #failureListeners: ((slot: DirectorySlot) => void)[] = [];
   readonly #onlineListeners: ((directory: LogDirectory) => void)[] = [];
-  readonly #measure = new Coalesced(() => this.each(({ space }) => space.measure()));
-  readonly #saveList = new Coalesced(() =>
+  readonly #measure = new CoalescedTask(() => this.each(({ space }) => space.measure()));
+  readonly #saveList = new CoalescedTask(() =>
     this.each((directory) =>
       unlessExhausted(() => directory.retryWhileFull(() => writeList(directory.disk, directory.path, this.#list))),
     ),
@@ -188,17 +188,17 @@ export class LogDirectories {
     if (this.options.paths.length === 1) return work;
     const slot = () => (on instanceof DirectorySlot ? on : this.slotOf(on)); // a log may move meanwhile
     return new Promise((resolve, reject) => {
-      const look = () => void (slot().failure !== null && this.#attending.delete(look) && resolve(null));
-      this.#attending.add(look);
-      look();
+      const check = () => void (slot().failure !== null && this.#attending.delete(check) && resolve(null));
+      this.#attending.add(check);
+      check();
       void work
         .then(resolve, (error: Error) => (slot().absorbs(error) ? resolve(null) : reject(error)))
-        .finally(() => this.#attending.delete(look));
+        .finally(() => this.#attending.delete(check));
     });
   }
 
   /** Chooses the slot for a new log and increments its `opening` count. @param name the partition directory name */
-  async place(name: string): Promise<DirectorySlot> {
+  async assignDirectory(name: string): Promise<DirectorySlot> {
     if (this.#slots.length > 1) await this.#measure.run();
     const slot = this.#choose(name);
     slot.opening++;
@@ -209,7 +209,7 @@ export class LogDirectories {
     const preferred = this.#slots.find((slot) => slot.path === this.preferred.get(name) && slot.online !== null);
     this.preferred.delete(name);
     if (preferred !== undefined) return preferred;
-    const chosen = place(
+    const chosen = chooseDirectory(
       this.#slots.flatMap((slot) => {
         if (slot.online === null) return [];
         const { freeBytes, level } = slot.online.space;
@@ -283,7 +283,7 @@ export class LogDirectories {
 
   #slot(path: string, clusterId = this.options.clusterId): DirectorySlot {
     return new DirectorySlot(this.world, path, { ...this.options, clusterId }, (slot, cause) => {
-      for (const look of this.#attending) look();
+      for (const check of this.#attending) check();
       if (!this.#slots.includes(slot)) return; // a replacement that could not be opened
       if (this.#slots.every(({ failure }) => failure !== null))
         return this.world.halt("all log directories have failed", cause);

@@ -1,7 +1,7 @@
 /** Opens a broker's logs: all existing logs at startup, and individual logs later as they are assigned. */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { isCrowded, isFull } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { DirectoryTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 

@@ -2,7 +2,7 @@
  * Runs each partition's tasks in a serial queue. Queues are keyed by topic id but partition directories by topic name,
  * so this also tracks which directories are still being vacated.
  */
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 /** The estimated cost, in time slice steps, of starting to open or delete a log. */
 const LOG_STEPS = 200;
@@ -19,41 +19,41 @@ export interface TaskQueue {
 export class PartitionTaskQueues {
   #paced: Promise<void> = Promise.resolve();
   /** The queues that have tasks, by `topic id/partition`. */
-  readonly #lanes = new Map<string, TaskQueue>();
+  readonly #queues = new Map<string, TaskQueue>();
   /** By partition directory name: resolves when the previous replica has vacated the directory. */
   readonly #leaving = new Map<string, Promise<void>>();
 
   constructor(readonly world: World) {}
 
   has(key: string): boolean {
-    return this.#lanes.has(key);
+    return this.#queues.has(key);
   }
 
   get isEmpty(): boolean {
-    return this.#lanes.size === 0;
+    return this.#queues.size === 0;
   }
 
   queueOf(key: string): TaskQueue | undefined {
-    return this.#lanes.get(key);
+    return this.#queues.get(key);
   }
 
   /** Spreads the tasks over time slices, because one metadata change can start thousands of them. */
   pace(): Promise<void> {
-    if (this.#lanes.size <= UNPACED_MAX) return Promise.resolve();
+    if (this.#queues.size <= UNPACED_MAX) return Promise.resolve();
     const slice = this.world.slices.task("opening and deleting logs");
     return (this.#paced = this.#paced.then(() => (slice.isOver(LOG_STEPS) ? slice.next() : undefined)));
   }
 
   async settled(): Promise<void> {
-    await Promise.all([...this.#lanes.values()].map(({ last }) => last));
+    await Promise.all([...this.#queues.values()].map(({ last }) => last));
   }
 
   run(key: string, work: () => Promise<void>): Promise<void> {
-    const { last, sinceMs } = this.#lanes.get(key) ?? { last: Promise.resolve(), sinceMs: this.world.clock.nowMs() };
+    const { last, sinceMs } = this.#queues.get(key) ?? { last: Promise.resolve(), sinceMs: this.world.clock.nowMs() };
     const next = last.then(work).then(() => {
-      if (this.#lanes.get(key)?.last === next) this.#lanes.delete(key);
+      if (this.#queues.get(key)?.last === next) this.#queues.delete(key);
     });
-    this.#lanes.set(key, { last: next, sinceMs });
+    this.#queues.set(key, { last: next, sinceMs });
     this.world.own(next, `partition ${key}`);
     return next;
   }

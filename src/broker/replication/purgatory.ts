@@ -1,11 +1,11 @@
 /**
  * Holds delayed requests, like Kafka's purgatory. Each request waits until partitions reach given offsets, its deadline
  * passes, or its client disconnects. All requests share one timer. Requests that may have become complete are checked
- * at the end of the event loop turn (end-of-tick-batching.ts).
+ * at the end of the event loop turn (pass.ts).
  */
-import { Later } from "../../platform/base/synchronous-promise.js";
+import { SyncPromise } from "../../platform/base/sync-promise.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Replica, Role } from "./replica.js";
 
 /** The request is checked again when the replica's high watermark reaches `end` or its role changes. */
@@ -30,7 +30,7 @@ export interface DelayedOperation<Result> {
 
 interface Entry {
   readonly operation: DelayedOperation<unknown>;
-  readonly result: Later<unknown>;
+  readonly result: SyncPromise<unknown>;
   readonly deadlineMs: number;
   readonly watches: Watch[];
   /** The set of all entries with the same timeout. An entry is pending as long as it is in this set. */
@@ -83,10 +83,10 @@ export class Purgatory {
     return this.#count;
   }
 
-  until<Result>(operation: DelayedOperation<Result>): Later<Result> {
+  until<Result>(operation: DelayedOperation<Result>): SyncPromise<Result> {
     const { timeoutMs } = operation;
     const nowMs = this.world.clock.nowMs();
-    const result = new Later<Result>();
+    const result = new SyncPromise<Result>();
     let peers = this.#byTimeout.get(timeoutMs);
     if (peers === undefined) this.#byTimeout.set(timeoutMs, (peers = new Set()));
     const entry: Entry = { operation, result, deadlineMs: nowMs + timeoutMs, watches: [], peers };

@@ -13,7 +13,7 @@ import type { Replica } from "./replica.js";
 
 type Listener = () => void;
 
-export class ReplicaSignal {
+export class ReplicaChangeNotifier {
   #all: readonly ((replica: Replica) => void)[] = [];
   /** Keyed by partition, not by replica object, so that a subscription survives the reopening of a replica. */
   readonly #byPartition = new Map<string, Set<Listener>>();

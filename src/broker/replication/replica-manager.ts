@@ -7,20 +7,20 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
-import type { Eventually } from "../../platform/base/synchronous-promise.js";
+import type { Eventually } from "../../platform/base/sync-promise.js";
 import type { Rejection } from "../../controller/coordination/admin-command-types.js";
-import { unreachableMs } from "../../controller/coordination/peer-health-reports.js";
+import { unreachableMs } from "../../controller/coordination/peer-reports.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
-import type { Replaced } from "./disks/disk-state-change-handler.js";
+import type { Replaced } from "./disks/replica-disks.js";
 import { fullBroker, diskFullMessage } from "./disks/low-space-write-rules.js";
-import type { SlowDisks } from "./disks/fsync-latency-monitor.js";
-import { DiskPressure } from "./low-disk-space-cleanup.js";
+import type { SlowDiskMonitor } from "./disks/slow-disk-monitor.js";
+import { DiskPressure } from "./disk-pressure.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
-import { Appender, type Appended } from "./leader/append.js";
+import { LeaderAppender, type Appended } from "./leader/leader-appender.js";
 import { appendCopied, type CopyOutcome } from "./leader/append-cross-cluster-batches.js";
 import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
 import {
@@ -33,23 +33,23 @@ import {
 } from "./leader/offset-queries.js";
 import { LogStartAligner } from "./leader/log-start-aligner.js";
 import { IsrProposals } from "./leader/isr-proposals.js";
-import { type LeaderLog, LedPartitionLog } from "./leader/coordinator-leader-log.js";
+import { type LeaderLog, LedPartitionLog } from "./leader/led-partition-log.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
-import { Reader } from "./leader/read.js";
+import { LeaderReader } from "./leader/leader-reader.js";
 import { LeadershipDrain } from "./leader/leadership-drain.js";
 import { UNREACHABLE_MS } from "./leader/leadership-handover.js";
-import { TailFeed, type TailFeedParts, type TailLink } from "./leader/push-records-to-follower.js";
-import { TransactionGate } from "./leader/transaction-verification-gate.js";
+import { TailPusher, type TailFeedParts, type TailLink } from "./leader/tail-pusher.js";
+import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
-import { LogMoves } from "./log-directory-move-queue.js";
-import { ReplicationProgress } from "./stall-and-catchup-monitor.js";
+import { LogMoveQueue } from "./log-move-queue.js";
+import { ReplicationMonitor } from "./replication-monitor.js";
 import { Purgatory } from "./purgatory.js";
 import { RackReads } from "./rack-reads.js";
-import { ReplicaAssignments, type LeadershipListener } from "./apply-metadata-to-replicas.js";
+import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
 import { countReplicas } from "./replica-counts.js";
 import { ReplicaRepairs } from "./repair/replica-repairs.js";
-import { ReplicaSignal } from "./replica-change-notifier.js";
+import { ReplicaChangeNotifier } from "./replica-change-notifier.js";
 import { keyOf, type Replica } from "./replica.js";
 import type {
   FetchOutcome,
@@ -76,21 +76,21 @@ export class ReplicaManager {
   /** Compacts the logs of compacted topics, and reports its progress. */
   readonly compaction: ReplicaCompaction;
   /** Moves replicas between the log directories. */
-  readonly moves: LogMoves;
+  readonly moves: LogMoveQueue;
   /** Frees disk space when it approaches the reserve. */
   readonly pressure: DiskPressure;
-  readonly progress: ReplicationProgress;
+  readonly progress: ReplicationMonitor;
   /** Verifies the logs in the background. */
   readonly scrubber: Scrubber;
   readonly repairs: ReplicaRepairs;
-  readonly #signal = new ReplicaSignal();
+  readonly #signal = new ReplicaChangeNotifier();
   readonly #replicas: LocalReplicas;
   readonly #fetchers: FetcherManager;
   readonly #proposals: IsrProposals;
   readonly #assignments: ReplicaAssignments;
   readonly #drain: LeadershipDrain;
-  readonly #appender: Appender;
-  readonly #reader: Reader;
+  readonly #appender: LeaderAppender;
+  readonly #reader: LeaderReader;
   readonly #feeding: TailFeedParts;
   readonly #enders = new Map<string, (partition: number, end: TransactionEnd) => Promise<ErrorName>>();
   #closed = false;
@@ -136,14 +136,14 @@ export class ReplicaManager {
       signal,
       throttle: new FollowerThrottle(throttle, coordination),
     });
-    this.progress = new ReplicationProgress(world, {
+    this.progress = new ReplicationMonitor(world, {
       replicas: () => this.held,
       image: () => coordination.image,
       incoming: () => this.#fetchers.incoming(),
     });
     this.#assignments = new ReplicaAssignments(world, parts, this.#replicas, this.#fetchers, this.#proposals);
     const { disks } = this.#assignments;
-    this.moves = new LogMoves(world, {
+    this.moves = new LogMoveQueue(world, {
       ...parts,
       replicas: this.#replicas,
       image: () => coordination.image,
@@ -163,10 +163,10 @@ export class ReplicaManager {
       settings.flag("transaction.partition.verification.enable"),
     );
     coordination.drainer = this.#drain = new LeadershipDrain(world, coordination, this.#replicas, this.purgatory);
-    this.#appender = new Appender(world, this.#replicas, this.purgatory, gate, signal, parts, this.#drain);
+    this.#appender = new LeaderAppender(world, this.#replicas, this.purgatory, gate, signal, parts, this.#drain);
     const registeredEpoch = (id: NodeId) => coordination.image.broker(id)?.epoch ?? null;
     this.#feeding = { world, replicas: this.#replicas, signal, directories: parts.directories, registeredEpoch };
-    this.#reader = new Reader(
+    this.#reader = new LeaderReader(
       world,
       this.#replicas,
       this.purgatory,
@@ -250,8 +250,8 @@ export class ReplicaManager {
   }
 
   /** Creates the leader's side of tail replication for a follower's connection. */
-  feedTail(link: TailLink): TailFeed {
-    return new TailFeed(this.#feeding, link);
+  feedTail(link: TailLink): TailPusher {
+    return new TailPusher(this.#feeding, link);
   }
 
   /** Calls `onMove` whenever the replica's offsets or role change. @returns a function that unsubscribes */
@@ -291,7 +291,7 @@ export class ReplicaManager {
     return this.parts.directories;
   }
 
-  get diskSpeeds(): SlowDisks {
+  get diskSpeeds(): SlowDiskMonitor {
     return this.#assignments.disks.speeds;
   }
 

@@ -3,9 +3,9 @@
  * Kafka: it opens logs asynchronously, and commits records only after an fsync. Every hold is bounded, and the request
  * is then handled as if it had not waited.
  */
-import { Coalesced } from "../../platform/base/coalesce-calls.js";
-import type { Later } from "../../platform/base/synchronous-promise.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import { CoalescedTask } from "../../platform/base/coalesced-task.js";
+import type { SyncPromise } from "../../platform/base/sync-promise.js";
+import type { World } from "../../platform/world/world.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import type { Awaited, Purgatory } from "./purgatory.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
@@ -23,21 +23,21 @@ export const HOLD_MS = {
 
 export class RequestHolds {
   /** Applies the controller's latest metadata. Concurrent callers share a request. */
-  readonly catchUp: Coalesced<boolean>;
+  readonly catchUp: CoalescedTask<boolean>;
   /** The high watermark at which a hold timed out. No request waits for that replica until it advances. */
   readonly #stalledAt = new WeakMap<Replica, number>();
 
   constructor(
     readonly world: World,
-    readonly replicas: Pick<LocalReplicas, "findLeader" | "lanes">,
+    readonly replicas: Pick<LocalReplicas, "findLeader" | "taskQueues">,
     readonly waiting: Purgatory,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "nodeId">,
   ) {
-    this.catchUp = new Coalesced(() => parts.coordination.confirmLease(HOLD_MS.metadata));
+    this.catchUp = new CoalescedTask(() => parts.coordination.confirmLease(HOLD_MS.metadata));
   }
 
   get isNothingOpening(): boolean {
-    return this.replicas.lanes.isEmpty;
+    return this.replicas.taskQueues.isEmpty;
   }
 
   /** Waits for the logs that this broker is opening as their leader. Null if there are none. */
@@ -48,7 +48,7 @@ export class RequestHolds {
     const tasks = refs.flatMap((ref) => {
       const found = this.replicas.findLeader(ref);
       if (found.ok || found.topicId === null || found.currentLeader?.id !== this.parts.nodeId) return [];
-      const queue = this.replicas.lanes.queueOf(keyOf(found.topicId, ref.partition));
+      const queue = this.replicas.taskQueues.queueOf(keyOf(found.topicId, ref.partition));
       return queue !== undefined && nowMs < queue.sinceMs + HOLD_MS.opening ? queue : [];
     });
     if (tasks.length === 0) return null;
@@ -64,13 +64,13 @@ export class RequestHolds {
   }
 
   /** Like `whenCommitted`, for those of the partitions that this broker leads. */
-  whenVisible(refs: readonly PartitionRef[]): Later<void> | null {
+  whenVisible(refs: readonly PartitionRef[]): SyncPromise<void> | null {
     const found = refs.map((ref) => this.replicas.findLeader(ref));
     return this.whenCommitted(found.flatMap((one) => (one.ok ? one.replica : [])));
   }
 
   /** Waits until the high watermarks include what has been acknowledged so far. Null if no wait is required. */
-  whenCommitted(replicas: readonly Replica[]): Later<void> | null {
+  whenCommitted(replicas: readonly Replica[]): SyncPromise<void> | null {
     const awaited = replicas.flatMap((replica): Awaited | [] => {
       const end = unsyncedAcknowledgedEnd(replica);
       return end === null || this.#stalledAt.get(replica) === replica.highWatermark ? [] : { replica, end };

@@ -8,7 +8,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LentBytes, ReadPlan } from "../log/partition-log.js";
 import type { ReadRecords } from "../log/read/read-records.js";
 import type { AppendTrace } from "./leader/append-trace.js";
-import type { StoredRead } from "../log/read/deferred-record-bytes.js";
+import type { DeferredRead } from "../log/read/deferred-read.js";
 import type { ReplicaInspection, Replica, Role } from "./replica.js";
 
 /** Identifies a partition by topic id in newer API versions, or by topic name in older ones. */
@@ -175,7 +175,7 @@ export interface FetchedPartition {
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly aborted:
     readonly { readonly producerId: bigint; readonly firstOffset: number; readonly lastOffset: number }[] | null;
-  readonly records: (LentBytes & { readonly stored?: StoredRead | null }) | null;
+  readonly records: (LentBytes & { readonly stored?: DeferredRead | null }) | null;
   readonly bytes: number;
   /** How long a throttle withholds this follower's records; 0 if it does not. */
   readonly heldMs: number;

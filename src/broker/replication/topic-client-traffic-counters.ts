@@ -2,7 +2,7 @@
  * Counts client traffic by topic for the partitions that this broker leads, and keeps a one-hour history. The counters
  * are plain numbers, so a batch costs one addition per counter and a metrics scrape only reads them.
  */
-import { History } from "../../platform/base/counter-history.js";
+import { CounterHistory } from "../../platform/base/counter-history.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 
 export type TrafficCounts = ReturnType<typeof noCounts>;
@@ -95,7 +95,7 @@ export const TRAFFIC_WIDTH = Object.keys(TRAFFIC_COLUMNS).length;
 /** The last hour of client traffic to this broker's leaders, for one topic or for all topics. */
 export class TrafficHistory {
   /** Null until there is traffic. */
-  amounts: History | null = null;
+  amounts: CounterHistory | null = null;
 
   /** @param total a combined history that also receives every count */
   constructor(readonly total: TrafficHistory | null = null) {}
@@ -115,7 +115,7 @@ export class TrafficHistory {
   }
 
   #add(wallMs: number, column: number, amount: number): void {
-    (this.amounts ??= new History(TRAFFIC_WIDTH)).add(wallMs, column, amount);
+    (this.amounts ??= new CounterHistory(TRAFFIC_WIDTH)).add(wallMs, column, amount);
     if (this.total !== null) this.total.#add(wallMs, column, amount);
   }
 }

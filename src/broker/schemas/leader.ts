@@ -10,7 +10,7 @@
  */
 import { isPromise } from "../../platform/base/cross-realm-type-checks.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import {
   type RegistryCall,
@@ -20,14 +20,14 @@ import {
 import type { ApiRequest, Decision } from "./api/request.js";
 import { route } from "./api/routes.js";
 import { BYTES_MAX_SETTING, FINGERPRINT_BYTES, memoryLimits, REGISTRY_LIMITS } from "./limits.js";
-import { SchemaParser } from "./parsing/caching-parser-thread-client.js";
+import { SchemaParser } from "./parsing/schema-parser.js";
 import { ParserThread } from "./parsing/thread.js";
-import { CallQueue, type PendingCall } from "./pending-request-queue.js";
+import { RegistryRequestQueue, type PendingCall } from "./registry-request-queue.js";
 import { rejectCall, RegistryRejection } from "./errors.js";
 import type { CallAudit, RegistryLeader, RegistryLog, Rights } from "./registry-interfaces.js";
 import { addedBytes, batchOf, checkCapacity } from "./state/record-batch-capacity-check.js";
 import type { RegistryRecord } from "./state/records.js";
-import { RegistryState } from "./state/in-memory-registry.js";
+import { RegistryState } from "./state/registry-state.js";
 import { auditedValues } from "./state/audited-values.js";
 
 const LARGE_BYTES = 64 * 1024;
@@ -58,9 +58,9 @@ class Call implements PendingCall {
 
 class Leader implements RegistryLeader {
   readonly #state = new RegistryState();
-  readonly #writes: CallQueue;
+  readonly #writes: RegistryRequestQueue;
   /** Listings run one at a time, because each holds a large response in memory while it yields. */
-  readonly #listings: CallQueue;
+  readonly #listings: RegistryRequestQueue;
   readonly #thread: ParserThread;
   readonly #parser: SchemaParser;
   /** The pending calls and their response callbacks. */
@@ -74,8 +74,8 @@ class Leader implements RegistryLeader {
     private readonly log: RegistryLog,
   ) {
     const { waitingBytes, fingerprints } = memoryLimits(world.memoryBudget);
-    this.#writes = new CallQueue("write", waitingBytes);
-    this.#listings = new CallQueue("be listed", waitingBytes);
+    this.#writes = new RegistryRequestQueue("write", waitingBytes);
+    this.#listings = new RegistryRequestQueue("be listed", waitingBytes);
     this.#thread = new ParserThread(world);
     this.#parser = new SchemaParser(this.#state, this.#thread, fingerprints);
   }

@@ -1,7 +1,7 @@
 /** The schema registry's interfaces to the broker and to its log. */
 import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
 import type { Principal } from "../../protocol/security/principal.js";
-import type { CoordinatorRecord } from "../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../shards/coordinator-shard.js";
 
 export { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 

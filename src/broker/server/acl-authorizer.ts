@@ -13,10 +13,10 @@ import {
 import { readEntry, readResource } from "../../protocol/security/acl/acl.js";
 import { AclIndex } from "../../protocol/security/acl/acl-index.js";
 import { NODE, principalTexts } from "../../protocol/security/principal.js";
-import { AuditLog } from "./denied-request-audit-log.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import { AuditLog } from "./audit-log.js";
+import type { World } from "../../platform/world/world.js";
 import { ALLOW_ALL, type Authorizer, type Requester, type AccessCache } from "./authorizer.js";
-import type { Admission } from "./delay-requests-until-ready.js";
+import type { RequestAdmission } from "./request-admission.js";
 
 export interface AccessConfig {
   /** Principals in ACL notation, such as `User:admin`. */
@@ -41,7 +41,7 @@ export class AclAuthorizer implements Authorizer {
     readonly config: AccessConfig,
     readonly audit: AuditLog,
     /** Until this broker has joined, its ACLs may be incomplete. */
-    readonly admission: Pick<Admission, "hasJoined">,
+    readonly admission: Pick<RequestAdmission, "hasJoined">,
   ) {}
 
   /** Called with each image, in order. */
@@ -59,33 +59,33 @@ export class AclAuthorizer implements Authorizer {
   }
 
   allows(who: Requester, operation: Operation, type: ResourceType, name: string): boolean {
-    const verdicts = this.#of(who);
-    if (verdicts.rank === "super") return true;
+    const cache = this.#of(who);
+    if (cache.rank === "super") return true;
     const question = OPERATION_CODES[operation] * 16 + RESOURCE_CODES[type];
-    const known = verdicts.known.get(question)?.get(name);
+    const known = cache.known.get(question)?.get(name);
     if (known !== undefined) return known;
-    return this.#remember(verdicts, question, name, this.#judge(verdicts, operation, type, name));
+    return this.#remember(cache, question, name, this.#evaluate(cache, operation, type, name));
   }
 
   allowsAny(who: Requester, operation: Operation, type: ResourceType): boolean {
-    const verdicts = this.#of(who);
+    const cache = this.#of(who);
     const question = -(OPERATION_CODES[operation] * 16 + RESOURCE_CODES[type]);
-    const known = verdicts.known.get(question)?.get("");
+    const known = cache.known.get(question)?.get("");
     if (known !== undefined) return known;
     const allowed =
       this.allows(who, operation, type, WHATEVER) ||
-      (verdicts.rank === "ruled" && this.rules.allowsAny(verdicts.asking, operation, type));
-    return this.#remember(verdicts, question, "", allowed);
+      (cache.rank === "ruled" && this.rules.allowsAny(cache.asking, operation, type));
+    return this.#remember(cache, question, "", allowed);
   }
 
-  #judge({ rank, asking }: AccessCache, operation: Operation, type: ResourceType, name: string): boolean {
+  #evaluate({ rank, asking }: AccessCache, operation: Operation, type: ResourceType, name: string): boolean {
     if (rank === "node") return isAmongNodes(operation, type);
-    const verdict = this.rules.judge(asking, operation, type, name);
-    return verdict === "unruled" ? this.config.allowsUnruled && this.admission.hasJoined : verdict === "allowed";
+    const decision = this.rules.evaluate(asking, operation, type, name);
+    return decision === "unruled" ? this.config.allowsUnruled && this.admission.hasJoined : decision === "allowed";
   }
 
   #of(who: Requester): AccessCache {
-    const found = who.verdicts;
+    const found = who.accessCache;
     if (found !== undefined && found.principal === who.principal && found.among === this.#remembered) return found;
     const { principal, remoteHost: host } = who;
     const principals = principalTexts(principal);
@@ -97,22 +97,22 @@ export class AclAuthorizer implements Authorizer {
     this.#remembered.add(made);
     if (found === undefined) who.onClose?.(() => this.#release(who));
     else this.#release(who);
-    return (who.verdicts = made);
+    return (who.accessCache = made);
   }
 
-  #release({ verdicts }: Requester): void {
-    if (verdicts === undefined) return;
-    verdicts.known.clear();
-    this.#remembered.delete(verdicts);
+  #release({ accessCache }: Requester): void {
+    if (accessCache === undefined) return;
+    accessCache.known.clear();
+    this.#remembered.delete(accessCache);
   }
 
-  #remember(verdicts: AccessCache, question: number, name: string, verdict: boolean): boolean {
-    if (name.length > NAME_MAX || !this.admission.hasJoined) return verdict;
+  #remember(cache: AccessCache, question: number, name: string, decision: boolean): boolean {
+    if (name.length > NAME_MAX || !this.admission.hasJoined) return decision;
     this.#evictIfFull();
-    const names = verdicts.known.get(question);
-    if (names === undefined) verdicts.known.set(question, new Map([[name, verdict]]));
-    else names.set(name, verdict);
-    return verdict;
+    const names = cache.known.get(question);
+    if (names === undefined) cache.known.set(question, new Map([[name, decision]]));
+    else names.set(name, decision);
+    return decision;
   }
 
   #evictIfFull(): void {
@@ -132,7 +132,7 @@ export function createAuthorizer(
   world: World,
   access: AccessConfig | null,
   coordination: Pick<Coordination, "onImage">,
-  admission: Pick<Admission, "hasJoined">,
+  admission: Pick<RequestAdmission, "hasJoined">,
 ): Authorizer {
   if (access === null) return ALLOW_ALL;
   const authorizer = new AclAuthorizer(access, new AuditLog(world), admission);

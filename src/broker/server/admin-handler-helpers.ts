@@ -26,19 +26,16 @@ export function resultAt(reply: AdminReply, index: number, missing = NO_RESULT):
 }
 
 /** A change for the controller, or the error that rejects the item. */
-export type Verdict<Change> = { readonly change: Change } | Outcome;
+export type ValidatedChange<Change> = { readonly change: Change } | Outcome;
 
 /** Sends the valid changes together. @returns each item with its outcome, in order */
 export async function alterEach<Item, Change>(
-  verdicts: readonly (readonly [item: Item, verdict: Verdict<Change>])[],
+  validated: readonly (readonly [item: Item, result: ValidatedChange<Change>])[],
   send: (changes: readonly Change[]) => Promise<readonly Outcome[]>,
 ): Promise<readonly (readonly [item: Item, outcome: Outcome])[]> {
-  const sent = await send(verdicts.flatMap(([, verdict]) => ("change" in verdict ? [verdict.change] : [])));
+  const sent = await send(validated.flatMap(([, result]) => ("change" in result ? [result.change] : [])));
   const outcomes = sent.values(); // one per change, in order
-  return verdicts.map(([item, verdict]) => [
-    item,
-    "change" in verdict ? (outcomes.next().value ?? NO_RESULT) : verdict,
-  ]);
+  return validated.map(([item, result]) => [item, "change" in result ? (outcomes.next().value ?? NO_RESULT) : result]);
 }
 
 /** Separates items with unique names from duplicate names, which the caller rejects. */

@@ -1,9 +1,9 @@
 /** Joins the messages of an API with the function that handles it: decode, handle, encode. */
-import type { Eventually } from "../../platform/base/synchronous-promise.js";
+import type { Eventually } from "../../platform/base/sync-promise.js";
 import { messagesOf, type ApiName, type OwnApiName } from "../../protocol/wire/supported-apis.js";
 import { encodeResponse } from "../../protocol/wire/frame.js";
 import { Reader } from "../../protocol/wire/reader.js";
-import type { Input } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../protocol/wire/message.js";
 import { COORDINATOR_WAITS } from "./wait-for-coordinator-load.js";
 import { PARTITION_WAITS } from "./wait-for-partitions.js";
 import type { RequestContext } from "./request-context.js";

@@ -6,7 +6,7 @@
 import type { Operation, ResourceType } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import type { AclIndex, AclRequest } from "../../protocol/security/acl/acl-index.js";
 import type { Principal } from "../../protocol/security/principal.js";
-import type { AuditLog } from "./denied-request-audit-log.js";
+import type { AuditLog } from "./audit-log.js";
 
 export {
   CLUSTER,
@@ -20,7 +20,7 @@ export interface Requester {
   readonly principal: Principal;
   readonly remoteHost: string;
   /** The authorizer's cache for this client. */
-  verdicts?: AccessCache;
+  accessCache?: AccessCache;
   onClose?(callback: () => void): () => void;
 }
 

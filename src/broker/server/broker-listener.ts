@@ -1,12 +1,12 @@
 /** Accepts connections on one listener, enforces connection limits, and closes idle connections. */
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Connection, Listener, NetworkFault, Remote, SocketBuffers } from "../../platform/world/network.js";
 import { ClientConnection } from "./connection.js";
 import { type Addressed, dialledHost, type OriginOf } from "./per-client-advertised-host.js";
 import { requirementsOf, foreignProtocolOf } from "./wrong-protocol-detection.js";
 import { connectionLimits, type ConnectionLimits } from "./quotas/connection-limits.js";
-import { RejectionLog } from "./rejected-client-log-limiter.js";
+import { RejectionLog } from "./rejection-log.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 
 const SWEEP_MS = 5_000;

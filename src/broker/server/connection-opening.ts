@@ -3,12 +3,12 @@ import type { ListenerSecurity } from "../../protocol/security/listener-security
 import type { TlsPeer } from "../../platform/world/tls-option-types.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
-import type { RejectionLog } from "./rejected-client-log-limiter.js";
+import type { RejectionLog } from "./rejection-log.js";
 import type { ConnectionContext } from "./request-context.js";
 import { foreignProtocolOf, OPENING_BYTES, requirementsOf } from "./wrong-protocol-detection.js";
 
 /** Collects the first bytes, until there are enough to recognise the protocol. */
-export class Opening {
+export class ConnectionOpening {
   isComplete = false;
   #bytes: Uint8Array = new Uint8Array(0);
 

@@ -6,28 +6,28 @@
  *                           └▶ a follower's TailFeed ────────────────────┘
  */
 import { assert } from "../../platform/base/assert.js";
-import { Later } from "../../platform/base/synchronous-promise.js";
+import { SyncPromise } from "../../platform/base/sync-promise.js";
 import { FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
 import { decodeReport } from "../../protocol/wire/internal/tail-replication-frames.js";
 import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
-import type { TailFeed } from "../replication/leader/push-records-to-follower.js";
+import type { TailPusher } from "../replication/leader/tail-pusher.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import type { Connection, ConnectionEnd } from "../../platform/world/network.js";
-import { Opening, principalOf } from "./connection-opening.js";
+import { ConnectionOpening, principalOf } from "./connection-opening.js";
 import { dispatch, type RejectionFacts } from "./dispatch.js";
-import { GroupCommit, ROUND_REQUESTS } from "./produce-request-coalescing.js";
+import { GroupCommit, ROUND_REQUESTS } from "./group-commit.js";
 import { apiKeyOf } from "./memory/per-api-budget-classes.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
-import type { HeldRequest } from "./memory/per-request-reservation.js";
+import type { RequestReservation } from "./memory/request-reservation.js";
 import { NO_REPLY, type Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-authentication.js";
-import type { RejectionLog } from "./rejected-client-log-limiter.js";
+import type { RejectionLog } from "./rejection-log.js";
 import type { ConnectionContext } from "./request-context.js";
 import { RequestQueue, type Slot } from "./request-queue.js";
-import type { Gate } from "./sasl/authentication-gate.js";
+import type { AuthenticationGate } from "./sasl/authentication-gate.js";
 import { isUnacknowledged } from "./unacknowledged-produce.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 
@@ -42,7 +42,7 @@ const NO_BYTES = new Uint8Array(0);
 
 export class ClientConnection {
   readonly #splitter: FrameSplitter;
-  readonly #queue = new RequestQueue<HeldRequest, Reply>(
+  readonly #queue = new RequestQueue<RequestReservation, Reply>(
     { slots: PIPELINE_MAX, waitingBytes: WAITING_MAX_BYTES },
     ({ frame }) => frame.length,
   );
@@ -56,9 +56,9 @@ export class ClientConnection {
   /** The timer for the next round of small Produce requests. */
   #roundTimer: Timer | null = null;
   /** Null once the protocol is recognised. */
-  #opening: Opening | null;
+  #opening: ConnectionOpening | null;
   /** The tail replication feed, which is created when a follower sends its first report. */
-  #tail: TailFeed | null = null;
+  #tail: TailPusher | null = null;
   /** True while `#run` is starting a request, so that a synchronous completion does not re-enter `#run`. */
   #isBeginning = false;
   /** The connection is closed. */
@@ -96,7 +96,7 @@ export class ClientConnection {
     readonly rejectionLog: RejectionLog,
     readonly onEnd: () => void,
   ) {
-    this.#opening = new Opening(services, security, rejectionLog);
+    this.#opening = new ConnectionOpening(services, security, rejectionLog);
     this.#splitter = new FrameSplitter(services.settings.number(FRAME_LIMIT), services.frames);
     this.lastActiveMs = services.world.clock.nowMs();
     this.#memory = new ConnectionMemory(services, connection, {
@@ -159,7 +159,7 @@ export class ClientConnection {
   }
 
   /** Until the client has authenticated, only small requests are accepted. */
-  #gate(serving: SaslServerOptions): Gate {
+  #gate(serving: SaslServerOptions): AuthenticationGate {
     const { authenticator, settings } = this.services;
     this.#splitter.limit(serving.receiveMaxBytes, "sasl.server.max.receive.size");
     const gate = authenticator.gate(serving, this.#context, {
@@ -230,7 +230,7 @@ export class ClientConnection {
     }
   }
 
-  #openTail(): TailFeed {
+  #openTail(): TailPusher {
     const { replicas, coordination, times } = this.services;
     const tail = replicas.feedTail({
       isCongested: () => this.#congested,
@@ -320,7 +320,7 @@ export class ClientConnection {
     for (const callback of callbacks) callback();
   }
 
-  #begin(held: HeldRequest, slot: Slot<Reply>, granted: Lease | null = null): void {
+  #begin(held: RequestReservation, slot: Slot<Reply>, granted: Lease | null = null): void {
     const { world, replicas } = this.services;
     if (this.#isReset && !isUnacknowledged(held)) return this.#complete(held, slot, NO_REPLY, granted);
     const begun = dispatch(this.services, held.frame, {
@@ -333,18 +333,18 @@ export class ClientConnection {
       rejectionLog: this.rejectionLog,
       logRejection: this.#logRejection,
     });
-    if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);
+    if (!(begun instanceof SyncPromise || "api" in begun)) return this.#complete(held, slot, begun, granted);
     const beganMs = isProduce(held) ? world.clock.nowMs() : null;
     const complete = (reply: Reply) => {
       if (beganMs !== null) this.#groupCommit.onCommit(world.clock.nowMs() - beganMs, replicas.syncMs);
       this.#complete(held, slot, reply, granted);
       if (!this.#isBeginning) this.#run();
     };
-    if (begun instanceof Later) begun.take(complete);
+    if (begun instanceof SyncPromise) begun.take(complete);
     else world.own(begun.reply.then(complete), `handling api ${begun.api}`);
   }
 
-  #complete(held: HeldRequest, slot: Slot<Reply>, built: Reply, granted: Lease | null): void {
+  #complete(held: RequestReservation, slot: Slot<Reply>, built: Reply, granted: Lease | null): void {
     const { responses } = this.#memory;
     const reply = responses.hold(held.apiKey, built, granted);
     if (reply === null) {
@@ -439,4 +439,4 @@ export class ClientConnection {
   }
 }
 
-const isProduce = ({ apiKey }: HeldRequest) => apiKey === ProduceRequest.key;
+const isProduce = ({ apiKey }: RequestReservation) => apiKey === ProduceRequest.key;

@@ -2,7 +2,7 @@
 import { sizeText } from "../../platform/format/sizes.js";
 import type { MemoryClient, MemoryShare } from "../../platform/world/memory-budget.js";
 import type { ShareName } from "../../platform/world/memory-budget-split.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 /** A share is reported as full for this long after a rejection, and logged at most this often. */
 export const REJECTING_MS = 60_000;

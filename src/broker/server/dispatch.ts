@@ -1,5 +1,5 @@
 /** Handles one request: decodes the header, calls the API's handler, and encodes its response. */
-import { Later, type Eventually } from "../../platform/base/synchronous-promise.js";
+import { SyncPromise, type Eventually } from "../../platform/base/sync-promise.js";
 import { isPromise } from "../../platform/base/cross-realm-type-checks.js";
 import { APIS, type ApiName } from "../../protocol/wire/supported-apis.js";
 import { errorCode } from "../../protocol/wire/errors.js";
@@ -25,11 +25,11 @@ import { CLUSTER } from "./authorizer.js";
 import { errorResponse, type WholeError } from "./error-responses.js";
 import { clientSettings } from "./wrong-protocol-detection.js";
 import type { Handler } from "./api-handler-wrapper.js";
-import { short } from "./quotas/client-usage-tracking.js";
-import type { RejectionLog } from "./rejected-client-log-limiter.js";
+import { short } from "./quotas/quota-accounts.js";
+import type { RejectionLog } from "./rejection-log.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
-import type { Gate } from "./sasl/authentication-gate.js";
+import type { AuthenticationGate } from "./sasl/authentication-gate.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 import { HANDLERS } from "./handler-table.js";
 
@@ -48,7 +48,7 @@ export interface RejectionFacts {
 }
 
 /** A reply that is either available immediately or pending. */
-export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly reply: Promise<Reply> };
+export type Dispatched = Reply | SyncPromise<Reply> | { readonly api: number; readonly reply: Promise<Reply> };
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
@@ -139,7 +139,7 @@ function handle(
   spentMs = world.clock.nowMs() - beganMs;
   memory.pacer.record(handler.work, spentMs);
   context.trace?.handled();
-  if (result instanceof Later) return result.map(encode);
+  if (result instanceof SyncPromise) return result.map(encode);
   if (!isPromise(result)) return encode(result);
   return { api: apiKey, reply: result.then(encode, (error: unknown) => dropped(error, null)) };
 }
@@ -181,7 +181,7 @@ function logUnexpectedSasl(
 }
 
 /** After version 0 of SaslHandshake, tokens are sent without headers, and a failure only closes the connection. */
-async function bareToken(gate: Gate, token: Uint8Array): Promise<Reply> {
+async function bareToken(gate: AuthenticationGate, token: Uint8Array): Promise<Reply> {
   const result = await gate.authenticate(token);
   if (result === null || result.error !== "NONE") return DROP;
   const length = Buffer.alloc(4);
@@ -190,7 +190,7 @@ async function bareToken(gate: Gate, token: Uint8Array): Promise<Reply> {
 }
 
 /** A request in place of a SASL token gets an error response, and the connection is closed. @throws ProtocolError */
-function interrupted(gate: Gate, header: RequestHeader, frame: Uint8Array): Dispatched {
+function interrupted(gate: AuthenticationGate, header: RequestHeader, frame: Uint8Array): Dispatched {
   const { apiKey, apiVersion, correlationId, bytes } = header;
   const name = APIS.find(({ request }) => request.key === apiKey && request.speaks(apiVersion))?.name;
   const isRead = name !== undefined && frame.length <= INTERRUPTION_MAX_BYTES;

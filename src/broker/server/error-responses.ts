@@ -4,7 +4,7 @@
  */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { APIS, type ApiName, type Messages } from "../../protocol/wire/supported-apis.js";
-import type { Encoded, Infer, Input, Message } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Encoded, Infer, Input, Message } from "../../protocol/wire/message.js";
 
 export interface WholeError {
   readonly errorCode: number;

@@ -12,11 +12,11 @@ import type { MetadataImage } from "../../controller/metadata/image-interfaces.j
 import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
 import type { MemoryClient } from "../../platform/world/memory-budget.js";
 import type { TlsPeer } from "../../platform/world/tls-option-types.js";
-import type { AccessCheck } from "./denied-request-audit-log.js";
+import type { AccessCheck } from "./audit-log.js";
 import type { Addressed } from "./per-client-advertised-host.js";
 import type { ReadMemory } from "../replication/request-types.js";
-import type { HeldRequest } from "./memory/per-request-reservation.js";
-import type { Gate } from "./sasl/authentication-gate.js";
+import type { RequestReservation } from "./memory/request-reservation.js";
+import type { AuthenticationGate } from "./sasl/authentication-gate.js";
 import type { RequestTrace } from "./trace/request-trace.js";
 
 /** A connection and its client. */
@@ -39,7 +39,7 @@ export interface ConnectionContext extends Requester, Addressed {
    * SASL authentication. Null on a listener without SASL, and for nodes of this cluster, which have sent their session
    * token.
    */
-  gate: Gate | null;
+  gate: AuthenticationGate | null;
   /** From ApiVersions v3+ (KIP-511). */
   softwareName: string;
   softwareVersion: string;
@@ -72,7 +72,7 @@ export interface RequestParts {
   readonly connection: ConnectionContext;
   readonly version: number;
   readonly clientId: string | null;
-  readonly held?: HeldRequest | undefined;
+  readonly held?: RequestReservation | undefined;
   admit(): void;
 }
 
@@ -100,7 +100,7 @@ export class RequestContext {
     return this.parts.clientId;
   }
 
-  get held(): HeldRequest | undefined {
+  get held(): RequestReservation | undefined {
     return this.parts.held;
   }
 

@@ -2,9 +2,9 @@
 import { decodeRequestHeader, ProtocolError } from "../../protocol/wire/frame.js";
 import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
 import { Reader } from "../../protocol/wire/reader.js";
-import type { HeldRequest } from "./memory/per-request-reservation.js";
+import type { RequestReservation } from "./memory/request-reservation.js";
 
-export function isUnacknowledged({ apiKey, frame, elementsMax }: HeldRequest): boolean {
+export function isUnacknowledged({ apiKey, frame, elementsMax }: RequestReservation): boolean {
   if (apiKey !== ProduceRequest.key) return false;
   try {
     const { apiVersion, bytes } = decodeRequestHeader(frame);

@@ -4,7 +4,7 @@
  * responds as for any coordinator that is loading.
  */
 import type { ApiName, Messages, OwnApiName } from "../../protocol/wire/supported-apis.js";
-import type { Infer } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Infer } from "../../protocol/wire/message.js";
 import type { BrokerServices } from "./api-handler-dependencies.js";
 import type { RequestContext } from "./request-context.js";
 

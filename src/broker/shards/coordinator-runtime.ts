@@ -13,10 +13,10 @@
  *   - A write waits until the high watermark has passed its records.
  *   - A read waits for `confirm`, because the state may be uncommitted or leadership may have moved.
  *
- * To add a coordinator, implement a `CoordinatorShard` (coordinator-state-machine-interfaces.ts) and create a runtime
+ * To add a coordinator, implement a `CoordinatorShard` (coordinator-shard.ts) and create a runtime
  * for its topic.
  */
-import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../platform/base/coalesced-task.js";
 import type { Epoch } from "../../platform/base/branded-id-types.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
@@ -25,13 +25,13 @@ import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { ShareName } from "../../platform/world/memory-budget-split.js";
-import { Signal } from "../../platform/world/condition-variable.js";
+import { Signal } from "../../platform/world/signal.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
-import { CoordinatorContext, type ContextOptions } from "./coordinator-partition-runner.js";
+import type { World } from "../../platform/world/world.js";
+import { CoordinatorContext, type ContextOptions } from "./coordinator-context.js";
 import { CoordinatorMemory, ShardMemory } from "./coordinator-memory-accounting.js";
-import type { CoordinatorShard } from "./coordinator-state-machine-interfaces.js";
-import type { LeaderLog } from "../replication/leader/coordinator-leader-log.js";
+import type { CoordinatorShard } from "./coordinator-shard.js";
+import type { LeaderLog } from "../replication/leader/led-partition-log.js";
 
 /** The shortest time between two attempts to load a corrupt partition. */
 const RELOAD_MS = 100;
@@ -74,7 +74,7 @@ const HOLD_MS = { loading: 3_000, unknownTopic: 500 };
 export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   readonly #contexts = new Map<number, CoordinatorContext<Shard>>();
   /** Readers share a lease confirmation, but only if it was sent after their read. */
-  readonly #lease: Coalesced<boolean>;
+  readonly #lease: CoalescedTask<boolean>;
   /** The confirmation shared by the reads of the current tick. */
   #asking: Promise<boolean> | null = null;
   readonly #loads: Signal;
@@ -92,7 +92,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     const share = options.share && world.memoryBudget.shares[options.share];
     const topic = () => coordination.image.topic(options.topic);
     this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic);
-    this.#lease = new Coalesced(() => coordination.confirmLease(CONFIRM_MS));
+    this.#lease = new CoalescedTask(() => coordination.confirmLease(CONFIRM_MS));
     replicas.onLeadership(options.topic, (partition, leadership) => this.#onLeadership(partition, leadership));
     replicas.onTransactionEnd(
       options.topic,

@@ -3,7 +3,7 @@ import type { Coordination } from "../../controller/coordination/broker-facing-i
 import { defaultReplicationFactor, tooFewBrokers } from "../../controller/metadata/default-replication-factor.js";
 import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { topicNotCreated } from "../../platform/base/stable-error-message-phrases.js";
 
 const CREATE_DEADLINE_MS = 30_000;

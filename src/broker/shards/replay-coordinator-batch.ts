@@ -15,7 +15,7 @@ import {
   RecordCursor,
   recordsSection,
 } from "../../protocol/records/record-reader.js";
-import { type CoordinatorShard, StoredRecord } from "./coordinator-state-machine-interfaces.js";
+import { type CoordinatorShard, StoredRecord } from "./coordinator-shard.js";
 
 export type Replayer = Pick<CoordinatorShard, "replay" | "replayMarker">;
 

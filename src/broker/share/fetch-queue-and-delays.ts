@@ -1,7 +1,7 @@
 /** A share partition's queue of waiting fetches, and its timers for delayed redelivery. */
 import type { Timer } from "../../platform/world/clock.js";
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Delay, InFlight } from "./in-flight/ranges.js";
 
 /**

@@ -4,7 +4,7 @@
 import type { OffsetReset } from "../../controller/metadata/effective-group-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Persister, SharePartitionKey, ShareState } from "./persister.js";
 import { NOT_LEADER, rejection, type Rejection } from "./request-error-type.js";
 import type { Failed } from "./state-writer.js";

@@ -1,7 +1,7 @@
 /** Reads batches for a share fetch in the same way as a consumer Fetch, and extracts those with acquired records. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { HEADER_BYTES, readBatchHeader } from "../../protocol/records/batch.js";
-import type { StoredRead } from "../log/read/deferred-record-bytes.js";
+import type { DeferredRead } from "../log/read/deferred-read.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { FetchedPartition, Isolation, PartitionRef } from "../replication/request-types.js";
 import type { LogBatch, LogRead } from "./in-flight/acquire.js";
@@ -18,15 +18,15 @@ export interface ReadWanted {
   readonly maxBytes: number;
 }
 
-interface PlacedBatch extends LogBatch {
+interface PositionedBatch extends LogBatch {
   readonly position: number;
   readonly bytes: number;
 }
 
 export interface Batches extends LogRead {
-  readonly batches: readonly PlacedBatch[];
+  readonly batches: readonly PositionedBatch[];
   readonly parts: readonly Uint8Array[];
-  readonly stored?: StoredRead | null | undefined;
+  readonly stored?: DeferredRead | null | undefined;
   /** Releases the memory of `parts`. */
   release(): void;
 }
@@ -55,7 +55,7 @@ async function readOnce(replicas: Replicas, wanted: ReadWanted): Promise<Batches
     return found.error;
   }
   const parts = found.records?.parts ?? [];
-  const batches: PlacedBatch[] = [];
+  const batches: PositionedBatch[] = [];
   let next = Math.max(from, Math.min(upTo, isolation === "read-committed" ? found.lastStable : found.highWatermark));
   for (let position = 0; position < found.bytes;) {
     const header = readBatchHeader(joined(slice(parts, position, HEADER_BYTES)));
@@ -84,7 +84,7 @@ const AT_ONCE = { maxWaitMs: 0, minBytes: 0, replica: null, onCancel: () => unde
 export function recordsOf(
   { batches, parts }: Batches,
   spans: readonly Span[],
-  stored: StoredRead | null = null,
+  stored: DeferredRead | null = null,
 ): readonly Uint8Array[] {
   const runs: { readonly position: number; bytes: number }[] = [];
   let i = 0;

@@ -9,11 +9,11 @@
 import { bytesTotal } from "../../platform/base/bytes.js";
 import { offset } from "../../platform/base/branded-id-types.js";
 import { LogError } from "../log/partition-log.js";
-import type { StoredRead } from "../log/read/deferred-record-bytes.js";
+import type { DeferredRead } from "../log/read/deferred-read.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { ReadMemory } from "../replication/request-types.js";
 import { DiskFault } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
 import { countOf, type Holder, type Range } from "./in-flight/ranges.js";
 import { readBatches, recordsOf, type Batches, type ReadWanted } from "./log-reader.js";
@@ -212,7 +212,7 @@ export class ShareFetch {
   #acquire(
     entry: Entry,
     partition: SharePartition,
-    { read, stored }: { readonly read: Batches; readonly stored: StoredRead | null },
+    { read, stored }: { readonly read: Batches; readonly stored: DeferredRead | null },
     demand: Demand,
   ): boolean {
     if (partition.state === null) return false;

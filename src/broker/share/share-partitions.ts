@@ -16,8 +16,8 @@ import { shareGroupSettings, type BrokerNumbers } from "../../controller/metadat
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import { keyOf, type Replica } from "../replication/replica.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
-import { ShareCounts } from "./metric-counts.js";
+import type { World } from "../../platform/world/world.js";
+import { ShareCounts } from "./share-counts.js";
 import type { DeadLetters } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement } from "./in-flight/acknowledge.js";
 import type { ShareInspection, SharePartitionInspection } from "./test-inspection-types.js";

@@ -8,7 +8,7 @@
  */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { GivenUp } from "../../protocol/wire/internal/undeliverable-share-record-counts.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { countOf, isDone, type InFlight } from "./in-flight/ranges.js";
 import { changedBatches, toStored, type Stored } from "./in-flight/stored-state.js";
 import type { Persisted, ShareState, StateWrite } from "./persister.js";

@@ -1,7 +1,7 @@
 /** Holds downloaded blocks for fetches, within a fixed amount of memory. choose-evictions.ts divides that memory. */
 import { bytesTotal } from "../../platform/base/bytes.js";
 import { Lease } from "../../platform/world/memory-backpressure-pool.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { DeferredTask } from "../replication/deferred-task.js";
 import type { TierRange, TierRead } from "../replication/tier-interface.js";
 import { BlockMemory } from "./block-memory.js";
@@ -172,10 +172,15 @@ export class BlockCache {
   }
 
   /** Its reader will return for the rest, which it then downloads in the size of its fetches, not as a whole again. */
-  #outline({ source, reader, place, content, lastRead }: CachedBlock): void {
-    if (place === undefined || content === null || lastRead === null) return;
+  #outline({ source, reader, location, content, lastRead }: CachedBlock): void {
+    if (location === undefined || content === null || lastRead === null) return;
     if (content.aborted.length > OUTLINE_ABORTED_MAX) return;
-    for (const slice of sliceBlock(place, content.batches, lastRead.next, Math.max(BLOCK_MIN_BYTES, lastRead.bytes))) {
+    for (const slice of sliceBlock(
+      location,
+      content.batches,
+      lastRead.next,
+      Math.max(BLOCK_MIN_BYTES, lastRead.bytes),
+    )) {
       const block = this.#add(source, slice.entry.base, reader);
       if (block === null) return;
       block.locate(slice);
@@ -205,12 +210,12 @@ export class BlockCache {
     this.#count(reservedBytes);
     try {
       const from = Math.max(block.from, row.start);
-      const place = block.place ?? (await remote.blocks(row, ({ recordsEnd }) => recordsEnd > from).next()).value;
-      if (place === undefined) [block.end, block.bytes] = [Math.max(block.end, row.end), 0];
-      else block.locate(place);
+      const location = block.location ?? (await remote.blocks(row, ({ recordsEnd }) => recordsEnd > from).next()).value;
+      if (location === undefined) [block.end, block.bytes] = [Math.max(block.end, row.end), 0];
+      else block.locate(location);
       if (block.bytes > 1.25 * reservedBytes) return this.#enqueue(block);
-      await this.throttle(place?.entry.bytes ?? 0);
-      const content = place === undefined ? null : await remote.download(place);
+      await this.throttle(location?.entry.bytes ?? 0);
+      const content = location === undefined ? null : await remote.download(location);
       block.content = content && { batches: content.batches, aborted: block.aborted ?? content.aborted };
       block.memory = content && new BlockMemory(content.batches.buffer);
       block.state = "ready";
@@ -221,7 +226,7 @@ export class BlockCache {
       storeError(error);
       block.state = "failed";
       block.failedMs = this.world.clock.nowMs();
-      block.place = block.aborted = undefined; // a later manifest may have replaced the object
+      block.location = block.aborted = undefined; // a later manifest may have replaced the object
       block.reader.held.delete(block);
     } finally {
       block.usedMs = this.world.clock.nowMs();
@@ -247,18 +252,18 @@ export class BlockCache {
       if (base >= end && (left -= Math.ceil(bytes / BLOCK_BYTES)) <= 0) break;
     }
     let [from, count] = [end, 0];
-    for await (const place of remote.blocks(row, isAhead)) {
-      if (place.entry.recordsEnd <= from) continue; // the previous block overlaps records that were uploaded again
+    for await (const location of remote.blocks(row, isAhead)) {
+      if (location.entry.recordsEnd <= from) continue; // the previous block overlaps records that were uploaded again
       let block = this.#find(source, from) ?? null;
       if (block === null) {
-        if (!this.#hasSpare(reader, bytesOf(place.entry.bytes, place.entry.abortedBytes))) return;
+        if (!this.#hasSpare(reader, bytesOf(location.entry.bytes, location.entry.abortedBytes))) return;
         block = this.#add(source, from, reader);
         if (block === null) return;
-        block.locate(place);
+        block.locate(location);
         this.world.own(this.#load(block), "downloading a block ahead");
       }
       block.window = window;
-      from = place.entry.recordsEnd;
+      from = location.entry.recordsEnd;
       if (++count === window) return;
     }
   }

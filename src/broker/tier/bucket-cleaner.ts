@@ -5,7 +5,7 @@
 import { hasBucket } from "../../controller/metadata/image-implementation.js";
 import { ObjectStoreError } from "../../platform/world/object-store.js";
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { DeletionReport } from "../../protocol/wire/internal/restore-tier-reports.js";
 import { DeferredTask } from "../replication/deferred-task.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";

@@ -1,7 +1,7 @@
 /** The broker's access to the object store: counts requests and errors, and caches manifests, pages and indexes. */
 import { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import { type ListedObject, type ObjectStore, ObjectStoreError } from "../../platform/world/object-store.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { decodeDocument } from "./object-formats.js";
 import { extendStreak, type FailureStreak, isPersistent, STREAK_GAP_MS, withoutKey } from "./tier-problems.js";
 

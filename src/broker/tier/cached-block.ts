@@ -11,7 +11,7 @@ import type { AbortedTransaction } from "../log/producers/aborted-transaction-in
 import type { Replica } from "../replication/replica.js";
 import type { BlockMemory } from "./block-memory.js";
 import { BLOCK_BYTES } from "./object-formats.js";
-import type { BlockContent, BlockPlace, RemoteLog } from "./remote-log.js";
+import type { BlockContent, BlockLocation, RemoteLog } from "./remote-log.js";
 
 /** How long a downloaded block is safe from other readers, and how long a failed download is not repeated. */
 export const HOLD_MS = 1_000;
@@ -68,7 +68,7 @@ export class CachedBlock {
   state: "outlined" | "queued" | "loading" | "ready" | "failed" = "outlined";
   /** A read of [from, end) begins in this block. The range grows once the block is located. */
   end: number;
-  place: BlockPlace | undefined;
+  location: BlockLocation | undefined;
   /** Set for a slice of a block, whose download has only batches. */
   aborted: readonly AbortedTransaction[] | undefined;
   /** Null for a ready block if the range has no records. */
@@ -95,9 +95,9 @@ export class CachedBlock {
     this.end = from + 1;
   }
 
-  locate(place: BlockPlace): void {
-    const { base, recordsEnd, bytes, abortedBytes } = place.entry;
-    this.place = place;
+  locate(location: BlockLocation): void {
+    const { base, recordsEnd, bytes, abortedBytes } = location.entry;
+    this.location = location;
     this.from = Math.min(this.from, base);
     this.end = Math.max(this.end, recordsEnd);
     this.bytes = bytesOf(bytes, abortedBytes);

@@ -3,7 +3,7 @@ import { backoffMs } from "../../platform/base/backoff.js";
 import type { Semaphore } from "../../platform/base/semaphore.js";
 import { isCrowded } from "../../platform/world/disk.js";
 import { ObjectStoreError } from "../../platform/world/object-store.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { extendStreak, type FailureStreak, isPersistent, UploadStopped } from "./tier-problems.js";
 
 const RETRY = { firstMs: 250, maxMs: 15_000 };

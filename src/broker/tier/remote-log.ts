@@ -21,7 +21,7 @@ import {
 } from "./object-formats.js";
 import { LostObjects } from "./lost-objects.js";
 
-export interface BlockPlace {
+export interface BlockLocation {
   /** The segment's id. */
   readonly id: string;
   readonly entry: BlockEntry;
@@ -90,7 +90,7 @@ export class RemoteLog {
   }
 
   /** An index has blocks beyond its segment if those records were uploaded again. */
-  async *blocks(row: TierRow, isWanted: (span: Span) => boolean): AsyncGenerator<BlockPlace, undefined> {
+  async *blocks(row: TierRow, isWanted: (span: Span) => boolean): AsyncGenerator<BlockLocation, undefined> {
     for await (const { id, next } of this.segments(await this.manifest(row), isWanted)) {
       const index = await this.lost.watch({ end: next }, () => this.read(id, "index"));
       for (const entry of index)
@@ -99,7 +99,7 @@ export class RemoteLog {
     }
   }
 
-  download({ id, entry, objectEnd = entry.next }: BlockPlace): Promise<BlockContent> {
+  download({ id, entry, objectEnd = entry.next }: BlockLocation): Promise<BlockContent> {
     const key = this.key(id, `${entry.object}.log`);
     const size = entry.bytes + entry.abortedBytes;
     const decode = (bytes: Uint8Array) => {

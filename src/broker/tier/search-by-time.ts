@@ -35,8 +35,8 @@ export async function searchTiers(source: BlockSource, search: TimeSearch): Prom
 
 async function findFirst({ remote, row }: BlockSource, end: number, fromMs: number): Promise<TimestampHit | null> {
   const mayMatch = (span: Span) => span.recordsEnd > row.start && span.base < end && span.maxTimestampMs >= fromMs;
-  for await (const place of remote.blocks(row, mayMatch)) {
-    const { batches } = await remote.download(place);
+  for await (const location of remote.blocks(row, mayMatch)) {
+    const { batches } = await remote.download(location);
     for (const [header, position] of headersOf(batches)) {
       if (header.lastOffset < row.start || header.maxTimestamp < fromMs || header.recordCount === 0) continue;
       const batch = batches.subarray(position, position + header.bytes);
@@ -58,8 +58,8 @@ async function findMax({ remote, row }: BlockSource, end: number, fromMs: number
     if (base >= row.start && next <= end) maxMs = Math.max(maxMs, maxTimestampMs);
     return next > row.start && base < end && maxTimestampMs > maxMs;
   };
-  for await (const place of remote.blocks(row, mustOpen))
-    for (const [header] of headersOf((await remote.download(place)).batches))
+  for await (const location of remote.blocks(row, mustOpen))
+    for (const [header] of headersOf((await remote.download(location)).batches))
       if (header.lastOffset >= row.start && header.baseOffset < end && header.recordCount > 0)
         maxMs = Math.max(maxMs, header.maxTimestamp);
   return maxMs;

@@ -3,20 +3,26 @@
  * has a checksum only for the whole block. No I/O.
  */
 import { crc32c } from "../../platform/base/crc32c.js";
-import type { BlockPlace } from "./remote-log.js";
+import type { BlockLocation } from "./remote-log.js";
 import { headersOf } from "./select-batches.js";
 
 /** @returns consecutive places from offset `from` to the block's last record. Each but the last has `minBytes`. */
-export function sliceBlock(place: BlockPlace, batches: Uint8Array, from: number, minBytes: number): BlockPlace[] {
-  const slices: BlockPlace[] = [];
+export function sliceBlock(
+  location: BlockLocation,
+  batches: Uint8Array,
+  from: number,
+  minBytes: number,
+): BlockLocation[] {
+  const slices: BlockLocation[] = [];
   let [base, start] = [from, 0];
   for (const [header, position] of headersOf(batches)) {
     const [next, end] = [header.lastOffset + 1, position + header.bytes];
     if (next <= from) start = end;
-    if (next <= from || header.recordCount === 0 || (end - start < minBytes && next < place.entry.recordsEnd)) continue;
-    const range = { position: place.entry.position + start, bytes: end - start, abortedBytes: 0 };
+    if (next <= from || header.recordCount === 0 || (end - start < minBytes && next < location.entry.recordsEnd))
+      continue;
+    const range = { position: location.entry.position + start, bytes: end - start, abortedBytes: 0 };
     const crc = crc32c(batches.subarray(start, end));
-    slices.push({ ...place, entry: { ...place.entry, ...range, base, next, recordsEnd: next, crc } });
+    slices.push({ ...location, entry: { ...location.entry, ...range, base, next, recordsEnd: next, crc } });
     [base, start] = [next, end];
   }
   return slices;

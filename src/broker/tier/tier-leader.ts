@@ -9,7 +9,7 @@ import type { AdminReply, RowUpdate } from "../../controller/coordination/admin-
 import { replicationFactor } from "../../controller/metadata/image-interfaces.js";
 import { pendingFrom } from "../../controller/metadata/tier-table.js";
 import { assert } from "../../platform/base/assert.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { Replica } from "../replication/replica.js";
 import type { BlockSource } from "./block-cache.js";
@@ -25,7 +25,7 @@ import { unlessLost } from "./restore/search-bucket.js";
 import { type LocalSegment, nextUpload, type TierRules } from "./segment-rules.js";
 import { UploadStopped } from "./tier-problems.js";
 import { findExpired } from "./total-retention.js";
-import { Upload, type UploadParts } from "./uploader.js";
+import { Uploader, type UploadParts } from "./uploader.js";
 
 const COMMIT = { attemptMs: 5_000, retryMs: 250 };
 
@@ -48,7 +48,7 @@ type State =
   | { readonly name: "searching" }
   /** `described` is the start and the topic in the manifest that this leader last committed. */
   | { readonly name: "idle"; readonly described: string | null }
-  | { readonly name: "writing"; readonly step: UploadStep; readonly upload: Upload };
+  | { readonly name: "writing"; readonly step: UploadStep; readonly upload: Uploader };
 
 export class TierLeader {
   #state: State = { name: "searching" };
@@ -169,12 +169,12 @@ export class TierLeader {
     if ("adopted" in plan) return plan.adopted;
     // Skipping the unknown generations keeps the next leader from suspending deletion again after `tier claim`.
     const generation = Math.max(plan.replaced.generation, this.#unknown, this.#discarded) + 1;
-    const upload = new Upload(parts, partition, this.isLeading, { ...plan, generation, topic: this.#topic });
+    const upload = new Uploader(parts, partition, this.isLeading, { ...plan, generation, topic: this.#topic });
     if (state.name !== "searching") this.#state = { name: "writing", step, upload };
     return this.#resume(upload);
   }
 
-  async #resume(upload: Upload): Promise<Manifest> {
+  async #resume(upload: Uploader): Promise<Manifest> {
     const before = upload.progress;
     try {
       return await upload.run();

@@ -8,7 +8,7 @@ import { effectiveTopicSettings } from "../../controller/metadata/topic-settings
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { ObjectStoreError } from "../../platform/world/object-store.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { divergesFrom } from "../replication/leader/align-with-tier.js";
 import type { Replica, TopicRules } from "../replication/replica.js";
 import { storeError } from "./bucket.js";

@@ -5,7 +5,7 @@ import { expiryOf } from "../../platform/world/expiry-clocks.js";
 import { MemoryPool } from "../../platform/world/memory-backpressure-pool.js";
 import { ObjectStoreError } from "../../platform/world/object-store.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { segmentsToClose } from "../log/delete/disk-pressure-deletion.js";
 import { type ResumePoint, withoutProducers } from "../log/resume-point.js";
 import { IoRate } from "../replication/compaction/io-rate.js";

@@ -36,7 +36,7 @@ export interface UploadPlan {
   readonly state: "new" | { readonly id: string | null };
 }
 
-export class Upload {
+export class Uploader {
   readonly #leaderEpoch: number;
   readonly #writer: GenerationWriter;
   /** Kept once they are built, because a key never gets other content. */

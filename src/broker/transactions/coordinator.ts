@@ -5,20 +5,20 @@
 import type { MemoryClient } from "../../platform/world/memory-budget.js";
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
-import { NeededFeatures } from "../../controller/coordination/on-demand-feature-upgrade.js";
+import { OnDemandFeatureUpgrade } from "../../controller/coordination/on-demand-feature-upgrade.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { coordinatorPartition } from "../../protocol/wire/partitioning-hashes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
 import { InternalTopicCreation } from "../shards/internal-topic-creation.js";
-import { CLIENT_ERRORS } from "../shards/replies-awaiting-commit.js";
+import { CLIENT_ERRORS } from "../shards/pending-replies.js";
 import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/coordinator-runtime.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { begin } from "./init-producer-id.js";
-import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./pause-commits-for-backup.js";
+import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
 import {
   describeTransaction,
   matches,
@@ -34,10 +34,10 @@ import {
   type ListedTransaction,
 } from "./requests.js";
 import { abortOpen, end, isOverdue } from "./end-transaction.js";
-import { Housekeeping } from "./timeouts-and-id-expiration.js";
+import { TransactionExpiration } from "./transaction-expiration.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
 import { markersFit } from "./producer-state-memory-check.js";
-import { MarkerWriter, type MarkerLinks } from "./markers.js";
+import { MarkerWriter, type MarkerLinks } from "./marker-writer.js";
 import { addPartitions, verifyPartitions } from "./add-partitions.js";
 import {
   NEEDS_PRODUCER_ID,
@@ -47,7 +47,7 @@ import {
   type Transaction,
   type TopicPartition,
 } from "./transaction.js";
-import { TransactionShard } from "./state-topic-partition-coordinator.js";
+import { TransactionShard } from "./transaction-shard.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 
 /** Leaves space for the batch header below the default `max.message.bytes`. */
@@ -78,12 +78,12 @@ export class TransactionCoordinator {
   readonly holds: CommitHolds;
   readonly #world: World;
   readonly #replicas: ReplicaManager;
-  readonly #housekeeping: Housekeeping;
+  readonly #housekeeping: TransactionExpiration;
   readonly #coordination: Coordination;
   readonly #producerIds: TransactionParts["producerIds"];
   readonly #runtime: CoordinatorRuntime<TransactionShard>;
   readonly #topic: InternalTopicCreation;
-  readonly #features: NeededFeatures;
+  readonly #features: OnDemandFeatureUpgrade;
   readonly #work: readonly { close(): void }[];
   readonly #timeoutMaxMs: number;
 
@@ -114,9 +114,9 @@ export class TransactionCoordinator {
       segmentBytes: settings.number("transaction.state.log.segment.bytes"),
       minInSync: settings.number("transaction.state.log.min.isr"),
     });
-    this.#features = new NeededFeatures(world, coordination, "transactions");
+    this.#features = new OnDemandFeatureUpgrade(world, coordination, "transactions");
     this.holds = new CommitHolds(world.clock);
-    this.#housekeeping = new Housekeeping(world, this.#runtime, settings, (id) => this.#abortOverdue(id));
+    this.#housekeeping = new TransactionExpiration(world, this.#runtime, settings, (id) => this.#abortOverdue(id));
     this.#work = [this.holds, markers, this.#housekeeping, new HangingTransactions(world, parts, this)];
   }
 
@@ -127,8 +127,8 @@ export class TransactionCoordinator {
   find(transactionalId: string, listener: string): CoordinatorLocation {
     const missing = this.#features.missing();
     if (missing !== null) return coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", missing);
-    const place = findCoordinator(this.#coordination.image, TRANSACTIONS_TOPIC, transactionalId, listener);
-    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#topic.begin());
+    const coordinator = findCoordinator(this.#coordination.image, TRANSACTIONS_TOPIC, transactionalId, listener);
+    return coordinator ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#topic.begin());
   }
 
   /** Returns the coordinator's node id for partition verification requests, or null if there is no coordinator. */

@@ -7,7 +7,7 @@
 import { boundedDelayMs } from "../../platform/base/clamp-timer-delay.js";
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { OpenTransaction } from "../replication/leader/open-transactions.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { Outcome, Unavailable } from "../shards/coordinator-runtime.js";

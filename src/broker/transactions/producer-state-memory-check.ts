@@ -4,7 +4,7 @@
  * check only the replicas on its own broker.
  */
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { PARTITION_ENTRIES_MAX, PARTITION_ENTRIES_MIN, producerMemory } from "../log/producers/producer-memory.js";
 import { producerKey } from "../log/producers/producer-table.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";

@@ -4,8 +4,8 @@
  */
 import { TransactionLogKey, TransactionLogValue } from "../../protocol/wire/internal/transaction-log.js";
 import { encodeKey, encodeVersioned, TRANSACTION_LOG_KEY } from "../../protocol/wire/internal/version-prefix.js";
-import { ProtocolError, Reader } from "../../protocol/wire/message-declaration-dsl.js";
-import type { CoordinatorRecord, StoredRecord } from "../shards/coordinator-state-machine-interfaces.js";
+import { ProtocolError, Reader } from "../../protocol/wire/message.js";
+import type { CoordinatorRecord, StoredRecord } from "../shards/coordinator-shard.js";
 import { STATUS_NAMES, type Partitions, type Transaction } from "./transaction.js";
 
 /** In Kafka this needs transaction.version 1. */

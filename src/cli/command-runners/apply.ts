@@ -5,9 +5,9 @@ import { type ClusterFile, problemsText } from "../../tools/cluster-file/cluster
 import { FILE_MAX_BYTES, loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/process/args-env-stdio.js";
 import { commandOn } from "../../tools/common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
-import { USAGE } from "../shared-command-helpers.js";
+import { USAGE } from "../command.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
 import type { RegistryOptions } from "../commands/schema-registry-options.js";
 import { withRegistryOf } from "../connect/open-schema-registry.js";
@@ -15,7 +15,7 @@ import { isMissingSecretKey, missingSecrets } from "../connect/missing-secrets.j
 import { SettingsError } from "../../node/settings.js";
 import { readInput } from "../standard-input.js";
 import { confirmation } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { note, printLine } from "../output/stderr-messages.js";
 import { applyFile, type ApplyOptions, type Report } from "../../tools/apply/apply.js";
 import { changesTable } from "../../tools/apply/format-planned-changes.js";
@@ -132,13 +132,13 @@ function withoutCluster(error: unknown): Report {
 /** @throws UserError with the most recent failure, after the timeout */
 async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
   const untilMs = uptimeMs() + given.timeout;
-  const look = async (client: KafkaClient) => {
+  const readCluster = async (client: KafkaClient) => {
     const up = (await client.metadata([])).brokers.length;
     if (up < count) throw new Retriable(`${up} of ${counted(count, "broker")} ${up === 1 ? "is" : "are"} up`);
   };
   for (let said = ""; ; await pause(RETRY_MS)) {
     try {
-      return await withCluster(given, "write", look, inWorld);
+      return await withCluster(given, "write", readCluster, inWorld);
     } catch (error) {
       if (!(error instanceof UserError) || error instanceof UsageError || uptimeMs() >= untilMs) throw error;
       const [reason = ""] = error.message.split("\n");

@@ -1,13 +1,13 @@
 /** Runs the backup commands: opens the backup store, connects to the cluster, and prints the results. */
 import type { HostWorld } from "../../platform/host/create-real-world.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/command-result.js";
-import { type Line, Pace } from "../../tools/backup/concurrency-and-throttling.js";
+import { type Line, Throttle } from "../../tools/backup/throttle.js";
 import { backup, type BackupOptions } from "../../tools/backup/backup.js";
 import { listBackups } from "../../tools/backup/list.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../tools/backup/prune.js";
@@ -38,7 +38,8 @@ export const online = (
 export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep & { to: string; verify?: boolean }) {
   return online(given.to, given, async (client, store, line) => {
     const { text, data } = await backup(client, store, given, line);
-    const verified = given.verify === true ? await verify(store, [data.id], new Pace(client.reach.clock, line)) : null;
+    const verified =
+      given.verify === true ? await verify(store, [data.id], new Throttle(client.reach.clock, line)) : null;
     const exitCode = verified?.exitCode ?? 0;
     const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
     // The backup is complete and must be reported even if pruning fails.
@@ -69,6 +70,6 @@ export const runPrune = (given: From & PruneOptions) =>
 export function runVerify(given: From & { backup?: string; all?: boolean }) {
   return offline(given, async (store, { clock }, line) => {
     await initCodecs();
-    return verify(store, await backupsToVerify(store, given), new Pace(clock, line));
+    return verify(store, await backupsToVerify(store, given), new Throttle(clock, line));
   });
 }

@@ -1,5 +1,5 @@
 /** The options of `kontiki compare`. */
-import type { CompareOptions } from "../../testing/lab/compare/raft-zookeeper-benchmark.js";
+import type { CompareOptions } from "../../testing/lab/compare/comparison.js";
 import { FAULTS, type Fault } from "../../testing/lab/compare/experiments/fault-list.js";
 import { FAULT_ARMS, METRICS, type MetricId } from "../../testing/lab/compare/benchmark-result-types.js";
 import { UsageError } from "../../client/cluster/errors.js";

@@ -19,13 +19,13 @@ import { readInputFile } from "../../platform/host/disk/read-user-file.js";
 import { NO_RPC } from "../../platform/host/rpc/no-rpc.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary-directories.js";
 import { makeWorld } from "../../platform/host/create-real-world.js";
-import { Comparison, type CompareOptions } from "../../testing/lab/compare/raft-zookeeper-benchmark.js";
+import { Comparison, type CompareOptions } from "../../testing/lab/compare/comparison.js";
 import { reportPage } from "../../testing/lab/compare/report/html-page.js";
 import { readResults } from "../../testing/lab/compare/report/read-results.js";
 import type { Results } from "../../testing/lab/compare/benchmark-result-types.js";
 import { summaryTable } from "../../testing/lab/compare/terminal-report.js";
 import { UsageError, UserError, traceOf } from "../../client/cluster/errors.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { noteDuring } from "../../tools/common/prompts-and-progress.js";
 import { durationText } from "../../platform/format/durations.js";
 

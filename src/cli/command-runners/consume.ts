@@ -21,8 +21,8 @@ import {
 import type { Select } from "../../tools/records/fetch-records.js";
 import type { ConsumeFilter } from "../../tools/records/where/consume-filter.js";
 import { idleTimeout } from "../../tools/records/idle-timeout.js";
-import { OutputNotes } from "../../tools/records/ambiguous-output-warnings.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { OutputWarnings } from "../../tools/records/output-warnings.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { RegistryOptions } from "../commands/schema-registry-options.js";
 import { withRegistryIfAny } from "../connect/open-schema-registry.js";
@@ -67,7 +67,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
   const parts = decodedParts(options);
   const isPlain = !options.json && !options.raw && options.format === undefined && terminalColumns() === null;
   const decoded = (["key", "value"] as const).filter((part) => parts[part]);
-  const notes = new OutputNotes(
+  const notes = new OutputWarnings(
     { isLevelNamed: options.isLevelNamed ?? false, decoded, lines: isPlain ? options : null },
     note,
   );

@@ -1,9 +1,9 @@
 /** Runs `kontiki copy`: connects to both clusters, shows progress, and handles Ctrl-C. */
 import { exit, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type ClusterOptions, reachOf, show, withWorld } from "../run-cluster-command.js";
 import { addresses } from "../../tools/common/parse-option-values.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { note } from "../output/stderr-messages.js";
 import { copy, type CopyOptions } from "../../tools/copy/copy.js";
 import { inCluster } from "../../client/cluster/errors.js";

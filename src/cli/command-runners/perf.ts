@@ -1,7 +1,7 @@
 /** Runs `kontiki perf`, shows its progress, and handles Ctrl-C. */
 import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import type { PerfOptions } from "../../tools/perf/options.js";
 import { perf } from "../../tools/perf/perf.js";
 import { STOPPED } from "../../tools/perf/format-benchmark-report.js";

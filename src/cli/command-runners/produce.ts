@@ -8,13 +8,13 @@ import type { Moment } from "../../platform/format/times.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { produce, type ProduceOptions } from "../../tools/records/produce.js";
 import type { SchemaChoice } from "../../tools/schemas/record-encoder.js";
 import type { RegistryOptions } from "../commands/schema-registry-options.js";
 import { openInput, readInput } from "../standard-input.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { note } from "../output/stderr-messages.js";
 import type { CommandResult } from "../../tools/common/command-result.js";
 

@@ -9,7 +9,7 @@ import { confirmationOnTerminal } from "../output/confirm.js";
 import { type From, online } from "./backup.js";
 import type { Store } from "../../tools/backup/store/store.js";
 import { optionWords, storeWords } from "../../tools/backup/restore/suggested-commands.js";
-import type { Places, RestoreOptions } from "../../tools/backup/restore/types.js";
+import type { LocationArguments, RestoreOptions } from "../../tools/backup/restore/types.js";
 import { restore } from "../../tools/backup/restore/restore.js";
 
 type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment; readonly yes?: boolean };
@@ -22,12 +22,16 @@ export function runRestore(given: Given) {
       line.warn(`--until has no time zone, so local time is assumed: ${timeText(until.sinceMs)}`);
     let isStopped = false;
     onStopSignal(() => (isStopped = true));
-    const user = { places: placesOf(store, given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
+    const user = {
+      locationArguments: locationArgumentsOf(store, given),
+      ask: confirmationOnTerminal(given.yes),
+      isStopped: () => isStopped,
+    };
     return restore(client, store, { ...given, untilMs, ...user }, line);
   });
 }
 
-function placesOf(store: Store, given: Given): Places {
+function locationArgumentsOf(store: Store, given: Given): LocationArguments {
   if (commandTarget().label !== null)
     return { store: storeWords(store), cluster: [aimedAt(given.bootstrap, "").trim()] };
   const isDefault =

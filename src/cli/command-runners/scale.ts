@@ -1,6 +1,6 @@
 /** Runs `kontiki scale`. It needs its credentials only if a cluster is running. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { checkSettings, checkSettingsWithoutFiles } from "../../node/load-settings.js";
 import { readProperties } from "../../node/properties.js";
 import { SettingsError } from "../../node/settings.js";

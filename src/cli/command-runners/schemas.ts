@@ -1,6 +1,6 @@
 /** Runs `kontiki schemas`. An invalid command line or file is rejected before connecting. */
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient, Version } from "../../client/schemas/registry-client.js";
 import { SCHEMA_TYPES } from "../../protocol/schemas/schema-format-interface.js";
 import type { SchemaEntry, WantedSubject } from "../../tools/cluster-file/schemas/desired-schemas.js";

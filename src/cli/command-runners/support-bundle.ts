@@ -2,7 +2,7 @@
 import { whyUnwritable, writePrivateFile } from "../../platform/host/disk/owner-only-file.js";
 import { type ClusterOptions, runUnconnected } from "../run-cluster-command.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/command-result.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { collect } from "../../tools/bundle/bundle.js";

@@ -6,7 +6,7 @@ import { exit, onStopSignal, uptimeMs } from "../../platform/host/process/args-e
 import { compareGroups, type GroupsOptions } from "../../testing/lab/old-consumer/zookeeper-vs-broker-groups.js";
 import { summaryText } from "../../testing/lab/old-consumer/format-rebalance-costs.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { show, withWorld } from "../run-cluster-command.js";
 
 const SESSION_MIN_MS = 1_000;

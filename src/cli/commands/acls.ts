@@ -1,6 +1,6 @@
 /** `kontiki acls`. */
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../tools/access/acl-options.js";
-import { type Command, offering, parsed, repeatable } from "../shared-command-helpers.js";
+import { type Command, offering, parsed, repeatable } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { confirmation } from "../output/confirm.js";
 

@@ -1,6 +1,6 @@
 /** `kontiki apply` and `kontiki export`. */
 import type { ApplyGiven } from "../command-runners/apply.js";
-import { type Command, count, throttleOption, timeOption } from "../shared-command-helpers.js";
+import { type Command, count, throttleOption, timeOption } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { type RegistryOptions, registryOptions } from "./schema-registry-options.js";
 import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./kafka-metadata-users-options.js";

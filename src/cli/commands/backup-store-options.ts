@@ -1,6 +1,6 @@
 /** The S3 options of backup commands. Credentials are not options, because other users can read a command line. */
 import { oneOf } from "../../tools/common/parse-option-values.js";
-import { type Command, Option, parsed } from "../shared-command-helpers.js";
+import { type Command, Option, parsed } from "../command.js";
 
 export function addStoreOptions(command: Command): Command {
   return command

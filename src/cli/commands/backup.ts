@@ -3,7 +3,7 @@ import { commaList } from "../../platform/format/lists.js";
 import { type Part, PARTS } from "../../tools/backup/include-exclude-options.js";
 import type * as Run from "../command-runners/backup.js";
 import { addStoreOptions } from "./backup-store-options.js";
-import { type Command, count, offering, Option, parsed, repeatable } from "../shared-command-helpers.js";
+import { type Command, count, offering, Option, parsed, repeatable } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { longDuration } from "../option-value-parsers.js";
 import { byteCount, oneOf } from "../../tools/common/parse-option-values.js";
@@ -13,7 +13,7 @@ type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[
   readonly topic?: readonly string[];
 };
 
-const PLACE = "Backup location: a directory or s3://bucket/prefix";
+const LOCATION_HELP = "Backup location: a directory or s3://bucket/prefix";
 
 /** Parses an option that can be repeated or given as a comma-separated list. */
 export const partsOf = (parts: readonly Part[]) =>
@@ -32,7 +32,7 @@ export function topicsOf({ topic }: { readonly topic?: readonly string[] }): rea
   return names;
 }
 
-export const fromStore = (command: Command) => command.requiredOption("--from <dir>", PLACE);
+export const fromStore = (command: Command) => command.requiredOption("--from <dir>", LOCATION_HELP);
 
 const keepOptions = (command: Command) =>
   command
@@ -57,7 +57,7 @@ export function backupCommands(program: Command): void {
     .description(
       "Create a point-in-time backup of topics and their settings, group offsets, users, ACLs, quotas and cluster settings. Records that are already backed up are not read again.",
     )
-    .requiredOption("--to <dir>", PLACE)
+    .requiredOption("--to <dir>", LOCATION_HELP)
     .option("--topic <name>", "Back up only this topic and its groups; repeatable or comma-separated", repeatable)
     .option("--without <parts>", "Exclude groups, users, acls, quotas or settings; repeatable", partsOf(PARTS.slice(1)))
     .addOption(

@@ -11,11 +11,11 @@ import {
   runOnCluster,
   throttleOption,
   union,
-} from "../shared-command-helpers.js";
+} from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
 import { nodeIds } from "../../tools/common/parse-option-values.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { confirmation } from "../output/confirm.js";
 import { runForEach } from "../run-for-each.js";
 import { note } from "../output/stderr-messages.js";

@@ -1,6 +1,6 @@
 /** `kontiki bundle`. */
 import type { BundleOptions } from "../command-runners/support-bundle.js";
-import { type Command, integerBetween, timeOption } from "../shared-command-helpers.js";
+import { type Command, integerBetween, timeOption } from "../command.js";
 import { positiveDuration } from "../option-value-parsers.js";
 
 export function bundleCommand(program: Command): void {

@@ -1,5 +1,5 @@
 /** `kontiki check`. */
-import type { Command } from "../shared-command-helpers.js";
+import type { Command } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
 import type { ClusterOptions } from "../run-cluster-command.js";

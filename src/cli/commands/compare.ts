@@ -1,5 +1,5 @@
 /** `kontiki compare`. */
-import { type Command, Option, parsed } from "../shared-command-helpers.js";
+import { type Command, Option, parsed } from "../command.js";
 import type { Outputs } from "../command-runners/benchmark-comparison.js";
 import type { CompareGiven } from "../command-runners/benchmark-comparison-options.js";
 import { UsageError } from "../../client/cluster/errors.js";

@@ -1,6 +1,6 @@
 /** `kontiki completion`, and the hidden command that its scripts call at each Tab. */
 import { print } from "../../platform/host/process/args-env-stdio.js";
-import { type Command, parsed } from "../shared-command-helpers.js";
+import { type Command, parsed } from "../command.js";
 import type { Shell } from "../completion/shells.js";
 import { oneOf } from "../../tools/common/parse-option-values.js";
 

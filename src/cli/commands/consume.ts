@@ -4,9 +4,9 @@ import { commaList, numberRanges } from "../../platform/format/lists.js";
 import { FILTER_SYNTAX } from "../../protocol/reports/filter-syntax.js";
 import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-values.js";
 import { lineFormat, TOKENS } from "../../tools/records/consume-format-string.js";
-import type { From } from "../../tools/records/topics-and-start-offsets.js";
-import { type Command, distinct, integerBetween, offering, Option, parsed, union } from "../shared-command-helpers.js";
-import { place, separator } from "../option-value-parsers.js";
+import type { From } from "../../tools/records/read-topics.js";
+import { type Command, distinct, integerBetween, offering, Option, parsed, union } from "../command.js";
+import { parseStart, separator } from "../option-value-parsers.js";
 import { registryOptions } from "./schema-registry-options.js";
 import type { Given } from "../command-runners/consume.js";
 
@@ -16,7 +16,7 @@ const LAST_MAX = 1_000_000;
 /** Parses a start position, including kcat's forms `end`, `s@1798761599000` and `-10`. @throws UsageError */
 function from(given: string): From {
   const text = given.trim();
-  if (!/^-\d+$/.test(text)) return place(text === "end" ? "latest" : text.replace(/^s@/, "@"));
+  if (!/^-\d+$/.test(text)) return parseStart(text === "end" ? "latest" : text.replace(/^s@/, "@"));
   const fromEnd = -Number(text);
   if (fromEnd > LAST_MAX)
     throw new UsageError(`can start at most ${LAST_MAX} records before the end; specify an offset or a time`);
@@ -25,7 +25,7 @@ function from(given: string): From {
 
 /** @throws UsageError */
 function until(text: string): Given["until"] {
-  const end = place(text.trim().replace(/^e@/, "@"));
+  const end = parseStart(text.trim().replace(/^e@/, "@"));
   if (typeof end === "string")
     throw new UsageError("must be an offset or a time; --no-follow stops at the current end");
   return end;

@@ -1,5 +1,5 @@
 /** `kontiki control`. */
-import { type Command, integerBetween, Option } from "../shared-command-helpers.js";
+import { type Command, integerBetween, Option } from "../command.js";
 import type { ControlOptions } from "../dev/control-api-client.js";
 
 export function controlCommand(program: Command): void {

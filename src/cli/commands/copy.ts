@@ -1,5 +1,5 @@
 /** `kontiki copy`. */
-import { type Command, Option, parsed, repeatable, replicaCount } from "../shared-command-helpers.js";
+import { type Command, Option, parsed, repeatable, replicaCount } from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../../tools/common/parse-option-values.js";

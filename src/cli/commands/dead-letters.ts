@@ -1,10 +1,10 @@
 /** `kontiki dead-letters`. */
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
-import { type Command, integerBetween, repeatable } from "../shared-command-helpers.js";
+import { type Command, integerBetween, repeatable } from "../command.js";
 import type { ListOptions } from "../../tools/dead-letters/list.js";
 import { type RegistryOptions, registryOptions } from "./schema-registry-options.js";
 import { confirmation } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 
 interface RedriveGiven {
   readonly from?: string;

@@ -1,15 +1,7 @@
 /** `kontiki dev`. */
 import { suggestWithoutProfile } from "../connect/select-profile.js";
 import { environment, printError } from "../../platform/host/process/args-env-stdio.js";
-import {
-  type Command,
-  count,
-  integerBetween,
-  offering,
-  Option,
-  parsed,
-  repeatable,
-} from "../shared-command-helpers.js";
+import { type Command, count, integerBetween, offering, Option, parsed, repeatable } from "../command.js";
 import type { ControlledOptions } from "../dev/http-controlled-test-cluster.js";
 import type { DevOptions } from "../dev/run-local-cluster.js";
 import { UsageError } from "../../client/cluster/errors.js";

@@ -1,6 +1,6 @@
 /** `kontiki disks`. */
-import { type Command, numberFromZero } from "../shared-command-helpers.js";
-import { withProgress } from "../output/progress-line.js";
+import { type Command, numberFromZero } from "../command.js";
+import { withProgress } from "../output/live-line.js";
 import { note } from "../output/stderr-messages.js";
 
 export function disksCommands(program: Command): void {

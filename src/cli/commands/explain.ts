@@ -1,7 +1,7 @@
 /** `kontiki explain`. */
 import type { Subject } from "../../protocol/reports/diagnosis-types.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
-import type { Command } from "../shared-command-helpers.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Command } from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MAX } from "../../tools/common/parse-option-values.js";

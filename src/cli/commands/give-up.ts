@@ -1,5 +1,5 @@
 /** `kontiki topics give-up`, which accepts data loss to bring a partition back online. */
-import { type Command, integerBetween } from "../shared-command-helpers.js";
+import { type Command, integerBetween } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { typedYes } from "../output/confirm.js";

@@ -1,12 +1,12 @@
 /** `kontiki groups`. */
 import { forPeople } from "../../platform/host/output-injection-guard.js";
 import { printBytes } from "../../platform/host/process/args-env-stdio.js";
-import { type Command, offering, Option, parsed, repeatable, repeated } from "../shared-command-helpers.js";
+import { type Command, offering, Option, parsed, repeatable, repeated } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { javaDuration, place } from "../option-value-parsers.js";
+import { javaDuration, parseStart } from "../option-value-parsers.js";
 import { startAt, type StartAt } from "../../tools/common/parse-option-values.js";
 import { typedYes } from "../output/confirm.js";
 import { note } from "../output/stderr-messages.js";
@@ -83,7 +83,7 @@ export function groupsCommands(program: Command): void {
     .option(
       "--to <where>",
       "earliest, latest, an offset, or a time such as -1h, 14:05 or 2026-12-31T23:59:59Z",
-      offering(["earliest", "latest"], parsed(place)),
+      offering(["earliest", "latest"], parsed(parseStart)),
     )
     .option(
       "--shift-by <count>",
@@ -168,7 +168,7 @@ function shift(text: string): number {
 /** @throws UsageError unless exactly one of the options is given */
 function goalOf(group: string, options: ResetGiven): import("../../tools/groups/reset.js").ResetOptions["goal"] {
   const { shiftBy, fromFile, undo } = options;
-  const places: readonly StartAt[] = [
+  const starts: readonly StartAt[] = [
     options.to,
     options.toEarliest === true ? ("beginning" as const) : undefined,
     options.toLatest === true ? ("latest" as const) : undefined,
@@ -176,9 +176,9 @@ function goalOf(group: string, options: ResetGiven): import("../../tools/groups/
     options.toDatetime,
     options.byDuration,
   ].filter((one) => one !== undefined);
-  const [to] = places;
+  const [to] = starts;
   const others = [shiftBy, fromFile, undo].filter((one) => one !== undefined);
-  if (places.length + others.length !== 1)
+  if (starts.length + others.length !== 1)
     throw new UsageError("missing the new offsets: specify one of --to, --shift-by, --from-file and --undo");
   if (to !== undefined) return { to };
   if (shiftBy !== undefined) return { shift: shiftBy };

@@ -2,7 +2,7 @@
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
 import type { StoredUsers } from "../../tools/access/import-scram-credentials.js";
-import type { Command } from "../shared-command-helpers.js";
+import type { Command } from "../command.js";
 
 export interface StoredUsersOptions {
   readonly usersFrom?: string;

@@ -1,5 +1,5 @@
 /** `kontiki lab`. */
-import { type Command, integerBetween, timeOption } from "../shared-command-helpers.js";
+import { type Command, integerBetween, timeOption } from "../command.js";
 
 interface Given {
   readonly members: number;

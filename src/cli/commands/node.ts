@@ -2,7 +2,7 @@
 import { environment } from "../../platform/host/process/args-env-stdio.js";
 import { logFormat } from "../../platform/host/logging/log-format-setting.js";
 import type { LogLevel } from "../../platform/host/logging/logger.js";
-import { type Command, repeatable } from "../shared-command-helpers.js";
+import { type Command, repeatable } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export function nodeCommand(program: Command): void {

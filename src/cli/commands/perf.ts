@@ -9,7 +9,7 @@ import {
   repeated,
   replicaCount,
   timeOption,
-} from "../shared-command-helpers.js";
+} from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { positiveDuration } from "../option-value-parsers.js";
 import { byteCount, oneOf } from "../../tools/common/parse-option-values.js";

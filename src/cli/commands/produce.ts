@@ -1,7 +1,7 @@
 /** `kontiki produce`. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-values.js";
-import { type Command, distinct, Option, parsed, repeatable, repeated } from "../shared-command-helpers.js";
+import { type Command, distinct, Option, parsed, repeatable, repeated } from "../command.js";
 import { moment, separator, subjectAndVersion } from "../option-value-parsers.js";
 import { registryOptions } from "./schema-registry-options.js";
 import type { ProduceWords } from "../command-runners/produce.js";

@@ -2,7 +2,7 @@
 import type { CommandResult } from "../../tools/common/command-result.js";
 import { addresses } from "../../tools/common/parse-option-values.js";
 import type * as Runner from "../command-runners/profile.js";
-import { type Command, parsed } from "../shared-command-helpers.js";
+import { type Command, parsed } from "../command.js";
 
 interface Given extends Runner.AddOptions {
   readonly json?: boolean;

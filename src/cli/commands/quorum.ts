@@ -1,5 +1,5 @@
 /** `kontiki quorum`. */
-import { type Command, numberFromZero, repeatable } from "../shared-command-helpers.js";
+import { type Command, numberFromZero, repeatable } from "../command.js";
 
 const WHEN = `
 Use this command only as a last resort, when a majority of the voters have

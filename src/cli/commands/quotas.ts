@@ -1,6 +1,6 @@
 /** `kontiki quotas`. */
 import type { QuotaEntity } from "../../client/admin/quotas.js";
-import { type Command, distinct, Option, parsed } from "../shared-command-helpers.js";
+import { type Command, distinct, Option, parsed } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { runForEach } from "../run-for-each.js";
 import { QUOTAS, quotaValues, type TypedQuotas } from "../../tools/access/quota-kinds.js";

@@ -2,7 +2,7 @@
 import { PARTS } from "../../tools/backup/include-exclude-options.js";
 import type { runRestore } from "../command-runners/restore.js";
 import { addStoreOptions } from "./backup-store-options.js";
-import { type Command, parsed, repeatable, replicaCount } from "../shared-command-helpers.js";
+import { type Command, parsed, repeatable, replicaCount } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { moment } from "../option-value-parsers.js";
 import { byteCount } from "../../tools/common/parse-option-values.js";

@@ -1,5 +1,5 @@
 /** `kontiki revive`. */
-import { bootstrapOption, type Command, parsed } from "../shared-command-helpers.js";
+import { bootstrapOption, type Command, parsed } from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { nodeIds } from "../../tools/common/parse-option-values.js";
 

@@ -1,13 +1,6 @@
 /** `kontiki scale`. */
-import type { Address } from "../../client/cluster/single-broker-client.js";
-import {
-  type Command,
-  Option,
-  parsed,
-  repeatable,
-  throttleOption,
-  waitForNodesOption,
-} from "../shared-command-helpers.js";
+import type { Address } from "../../client/cluster/kafka-client.js";
+import { type Command, Option, parsed, repeatable, throttleOption, waitForNodesOption } from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, nodeIds } from "../../tools/common/parse-option-values.js";

@@ -1,5 +1,5 @@
 /** The options of commands that use a schema registry. */
-import { type Command, Option } from "../shared-command-helpers.js";
+import { type Command, Option } from "../command.js";
 
 export interface RegistryOptions {
   readonly registry?: string;

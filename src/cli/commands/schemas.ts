@@ -2,7 +2,7 @@
 import { LEVELS } from "../../protocol/schemas/compatibility-levels.js";
 import { oneOf } from "../../tools/common/parse-option-values.js";
 import { schemaReference } from "../../tools/common/parse-schema-subjects.js";
-import { type Command, count, numberFromZero, parsed, repeated } from "../shared-command-helpers.js";
+import { type Command, count, numberFromZero, parsed, repeated } from "../command.js";
 import type { DeleteGiven, FileGiven, Given, ShowGiven } from "../command-runners/schemas.js";
 import { registryOptions } from "./schema-registry-options.js";
 

@@ -1,5 +1,5 @@
 /** `kontiki simulate`. */
-import { type Command, count, integerBetween, Option } from "../shared-command-helpers.js";
+import { type Command, count, integerBetween, Option } from "../command.js";
 import type { SimulateOptions } from "../simulate/simulate.js";
 
 const CHOOSE_A_RUN: readonly string[] = ["seed", "faults", "minutes", "plan"];

@@ -1,5 +1,5 @@
 /** `kontiki status`. */
-import type { Command } from "../shared-command-helpers.js";
+import type { Command } from "../command.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { note } from "../output/stderr-messages.js";
 

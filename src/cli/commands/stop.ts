@@ -1,5 +1,5 @@
 /** `kontiki stop`. */
-import { type Command, parsed, repeatable, timeOption } from "../shared-command-helpers.js";
+import { type Command, parsed, repeatable, timeOption } from "../command.js";
 import { addresses } from "../../tools/common/parse-option-values.js";
 import type { StopOptions } from "../dev/stop-node-command.js";
 

@@ -1,7 +1,7 @@
 /** `kontiki takeover`. */
 import { commaList } from "../../platform/format/lists.js";
 import { nodeIds } from "../../tools/common/parse-option-values.js";
-import { type Command, parsed, repeatable, union } from "../shared-command-helpers.js";
+import { type Command, parsed, repeatable, union } from "../command.js";
 import type { DirectoryOptions, TakeoverFlags } from "../takeover/flags.js";
 
 const HOW = `

@@ -1,10 +1,10 @@
 /** `kontiki tier`. */
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { TierSession } from "../../tools/tier/inspect-bucket.js";
 import type { TierRestoreOptions } from "../../tools/tier/restore-tiered-topics.js";
 import { confirmation } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
-import { type Command, replicaCount } from "../shared-command-helpers.js";
+import { withProgress } from "../output/live-line.js";
+import { type Command, replicaCount } from "../command.js";
 import { settings } from "./topics.js";
 
 async function inSession<T>(client: KafkaClient, work: (session: TierSession & { end(): void }) => Promise<T>) {

@@ -1,5 +1,5 @@
 /** `kontiki top`. */
-import { type Command, Option } from "../shared-command-helpers.js";
+import { type Command, Option } from "../command.js";
 import type { TopOptions } from "../top/top.js";
 
 const VIEWS: readonly string[] = ["topics", "groups", "topic", "group"];

@@ -1,15 +1,6 @@
 /** `kontiki topics`. */
 import type { AlterOptions } from "../../tools/cluster/topics.js";
-import {
-  type Command,
-  count,
-  parsed,
-  repeatable,
-  repeated,
-  replicaCount,
-  throttleOption,
-  union,
-} from "../shared-command-helpers.js";
+import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption, union } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { type Moment, withDay } from "../../platform/format/times.js";
@@ -19,7 +10,7 @@ import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
 import { forEachTopic } from "../../tools/common/for-each-topic.js";
 import { nodeIds } from "../../tools/common/parse-option-values.js";
 import { confirmation, confirmationOnTerminal, optionalConfirmation } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { note } from "../output/stderr-messages.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { giveUpCommand } from "./give-up.js";

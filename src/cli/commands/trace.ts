@@ -1,8 +1,8 @@
 /** `kontiki trace`. */
-import { type Command, timeOption } from "../shared-command-helpers.js";
+import { type Command, timeOption } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { duration, latency } from "../option-value-parsers.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 
 const FOR_MAX_MS = 600_000;
 

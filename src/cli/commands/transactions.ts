@@ -1,12 +1,5 @@
 /** `kontiki transactions`. */
-import {
-  type Command,
-  integerBetween,
-  numberFromZero,
-  parsed,
-  repeatable,
-  repeated,
-} from "../shared-command-helpers.js";
+import { type Command, integerBetween, numberFromZero, parsed, repeatable, repeated } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { duration } from "../option-value-parsers.js";
 import { confirmation } from "../output/confirm.js";

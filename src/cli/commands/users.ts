@@ -1,7 +1,7 @@
 /** `kontiki users`. */
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
 import type { PasswordSource } from "../new-password.js";
-import { type Command, integerBetween, parsed } from "../shared-command-helpers.js";
+import { type Command, integerBetween, parsed } from "../command.js";
 import { oneOf } from "../../tools/common/parse-option-values.js";
 
 interface PasswordGiven extends PasswordSource {

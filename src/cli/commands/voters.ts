@@ -1,6 +1,6 @@
 /** `kontiki voters`. */
-import type { Address } from "../../client/cluster/single-broker-client.js";
-import { type Command, numberFromZero, parsed, waitForNodesOption } from "../shared-command-helpers.js";
+import type { Address } from "../../client/cluster/kafka-client.js";
+import { type Command, numberFromZero, parsed, waitForNodesOption } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { directoryId } from "../option-value-parsers.js";
 import { addresses, nodeIds } from "../../tools/common/parse-option-values.js";

@@ -1,6 +1,6 @@
 /** `kontiki zookeeper`. */
 import type { ZooKeeperProcess } from "../../node/zookeeper-process.js";
-import { type Command, count, integerBetween, numberFromZero, parsed } from "../shared-command-helpers.js";
+import { type Command, count, integerBetween, numberFromZero, parsed } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 const WHAT = `Run a ZooKeeper-compatible server without Java, for development, tests and

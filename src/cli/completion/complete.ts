@@ -2,8 +2,8 @@
 import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/args-env-stdio.js";
 import { NONE, profileNames } from "../connect/profile-store.js";
 import { selectProfile } from "../connect/select-profile.js";
-import type { Command } from "../shared-command-helpers.js";
-import { type Candidate, type Place, placeOf } from "./cursor-context.js";
+import type { Command } from "../command.js";
+import { type Candidate, type CursorContext, cursorContext } from "./cursor-context.js";
 import { candidateLines, type Request } from "./shells.js";
 import { splitWords } from "./split-words.js";
 
@@ -13,10 +13,10 @@ const CANDIDATES_MAX = 10_000;
 
 export async function complete(program: Command, request: Request): Promise<never> {
   const words = splitWords(request.line).words.slice(1);
-  const place = placeOf(program, words, environment());
-  const { kind } = place.expected;
-  const matching = (await candidatesAt(place, { isCopy: words[0] === "copy" }))
-    .map((one) => ({ ...one, word: place.prefix + one.word }))
+  const context = cursorContext(program, words, environment());
+  const { kind } = context.expected;
+  const matching = (await candidatesAt(context, { isCopy: words[0] === "copy" }))
+    .map((one) => ({ ...one, word: context.prefix + one.word }))
     .filter(({ word }) => word.startsWith(words.at(-1) ?? ""))
     .slice(0, CANDIDATES_MAX);
   const lines = [kind === "files" || kind === "folders" ? kind : "words", ...candidateLines(request, matching)];
@@ -25,7 +25,7 @@ export async function complete(program: Command, request: Request): Promise<neve
 }
 
 /** @param registry the value of --registry or KONTIKI_REGISTRY */
-async function profileOptions(name: string, given: Place["given"], registry: string) {
+async function profileOptions(name: string, given: CursorContext["given"], registry: string) {
   const { openProfile, REGISTRY_CA, REGISTRY_URL } = await import("../connect/profile-file.js");
   const { bootstrap, clientFile } = openProfile(name);
   const other = given.has("profile") ? given.get("registry") : registry;
@@ -40,7 +40,7 @@ async function profileOptions(name: string, given: Place["given"], registry: str
 
 /** @param isCopy whether the command is `kontiki copy`, whose topics and groups belong to the source cluster */
 async function candidatesAt(
-  { expected, values, given }: Place,
+  { expected, values, given }: CursorContext,
   { isCopy }: { isCopy: boolean },
 ): Promise<readonly Candidate[]> {
   if (expected.kind === "words") return expected.candidates;

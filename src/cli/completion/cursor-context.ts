@@ -2,7 +2,7 @@
  * Determines the valid completions at the cursor from the command definitions. A value's kind is inferred from its
  * choices or its name (`<file>`, `<dir>`, `--topic`, `<group>`), so new commands need no changes here.
  */
-import type { Argument, Command, Option } from "../shared-command-helpers.js";
+import type { Argument, Command, Option } from "../command.js";
 import type { Reader } from "../../tools/common/parse-option-values.js";
 
 export interface Candidate {
@@ -14,7 +14,7 @@ export type Expected =
   | { readonly kind: "words"; readonly candidates: readonly Candidate[] }
   | { readonly kind: "files" | "folders" | "topics" | "groups" | "subjects" | "profiles" };
 
-export interface Place {
+export interface CursorContext {
   readonly expected: Expected;
   /** The part of the current word that precedes the value, such as `--topic=`. */
   readonly prefix: string;
@@ -27,11 +27,11 @@ export interface Place {
 const NOTHING: Expected = { kind: "words", candidates: [] };
 
 /** @param words the words after the program name, ending with the word at the cursor */
-export function placeOf(
+export function cursorContext(
   program: Command,
   words: readonly string[],
   environment: { readonly [name: string]: string | undefined },
-): Place {
+): CursorContext {
   const isHelp = words.length > 1 && words[0] === "help";
   const given = new Map<string, string>();
   let command = program;
@@ -55,7 +55,7 @@ export function placeOf(
 
   const values = new Map([...presetValues(command, environment), ...given]);
   const current = words.at(-1) ?? "";
-  const at = (expected: Expected, prefix = ""): Place => ({ expected, prefix, values, given });
+  const at = (expected: Expected, prefix = ""): CursorContext => ({ expected, prefix, values, given });
   if (pending !== undefined && (pending.required || !current.startsWith("-"))) return at(valuesOfOption(pending));
   if (hasOptions && current.startsWith("-")) {
     const { option, value } = optionIn(command, current);

@@ -25,7 +25,7 @@ import { addresses } from "../../tools/common/parse-option-values.js";
 import { UNSUPPORTED_TLS, unusedNames } from "./client-setting-categories.js";
 import { type ClientSettings, readClientProperties, tlsValue, withJavaNames } from "./librdkafka-config-translation.js";
 import { isNodeFile, nodeFile } from "./options-from-node-config.js";
-import type { Address, ClientSecurity } from "../../client/cluster/single-broker-client.js";
+import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

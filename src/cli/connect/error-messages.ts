@@ -1,7 +1,7 @@
 /** Formats connection errors for the command line, with advice on which option or setting to change. */
 import { faultText, type FaultFormatter } from "../../client/cluster/connection-error-messages.js";
 import type { BrokerFault } from "../../client/cluster/request-failure-causes.js";
-import type { ClientSecurity } from "../../client/cluster/single-broker-client.js";
+import type { ClientSecurity } from "../../client/cluster/kafka-client.js";
 import type { LoginRejection } from "../../client/connection/sasl-login.js";
 import { commandTarget } from "../../platform/host/process/command-target.js";
 

@@ -1,7 +1,7 @@
 /** Opens the schema registry for a command: the registry given by --registry, or otherwise the cluster's. */
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport, hasRegistry } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
 import { decodeText } from "../../platform/base/detect-text-encoding.js";

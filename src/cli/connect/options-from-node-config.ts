@@ -14,7 +14,7 @@ import { processConfig } from "../../node/process-config.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { Address, ClientSecurity } from "../../client/cluster/single-broker-client.js";
+import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
 export function isNodeFile(values: ReadonlyMap<string, string>, fileCount: number): boolean {
   const hasAny = (...names: readonly string[]) => names.some((name) => values.has(name));

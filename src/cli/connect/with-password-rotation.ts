@@ -1,5 +1,5 @@
 /** Lets commands in the Helm chart's pods outlast a rotation of the administrator's Secret. */
-import type { Address, ClientSecurity, ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import type { Address, ClientSecurity, ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { SettingsError } from "../../node/settings.js";
 import { durationText, parseDuration } from "../../platform/format/durations.js";

@@ -2,7 +2,7 @@
 import { forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
 import { loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { print } from "../../platform/host/process/args-env-stdio.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, traceOf, UsageError } from "../../client/cluster/errors.js";
 import { addresses } from "../../tools/common/parse-option-values.js";
 import { note, printLine } from "../output/stderr-messages.js";

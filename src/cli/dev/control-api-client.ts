@@ -4,7 +4,7 @@
 import { askLocally } from "../../platform/host/http/loopback-json-api.js";
 import { exitCode, onOutputClosed, print, printError } from "../../platform/host/process/args-env-stdio.js";
 import { NetworkFault } from "../../platform/world/network.js";
-import { USAGE } from "../shared-command-helpers.js";
+import { USAGE } from "../command.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 
 export interface ControlOptions {

@@ -4,7 +4,7 @@ import { REGISTRY_PORT } from "../../node/schemas/registry-enabled-check.js";
 import { isSettingName } from "../../node/settings.js";
 import { errorMessage, isErrorNamed } from "../../platform/base/cross-realm-type-checks.js";
 import { isPortFree } from "../../platform/host/network/free-ports.js";
-import { NodeEvents } from "../../platform/host/process/node-log-summarizer.js";
+import { NodeLogSummarizer } from "../../platform/host/process/node-log-summarizer.js";
 import {
   deadline,
   environment,
@@ -82,7 +82,7 @@ function clusterOptions({ nodes, port, clock, host, file }: ControlledOptions): 
     if (!isErrorNamed(error, "RangeError") && !isErrorNamed(error, "TypeError")) throw error;
     throw new UsageError(`--${error.message}`); // the message starts with the option's name
   }
-  const events = new NodeEvents(print, (ms, then) => void deadline(ms, then));
+  const events = new NodeLogSummarizer(print, (ms, then) => void deadline(ms, then));
   const log = (line: string) => events.line((JSON.parse(line) as { node: number }).node, line);
   return { ...given, settings: settingsOfEnvironment(), log };
 }

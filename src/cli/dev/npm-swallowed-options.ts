@@ -2,7 +2,7 @@
  * Detects options passed to `npm start` without a preceding `--`. npm consumes such options, forwards at most their
  * values, and records their names in the environment.
  */
-import type { Option } from "../shared-command-helpers.js";
+import type { Option } from "../command.js";
 
 /**
  * @param words arguments that npm passed on without their options

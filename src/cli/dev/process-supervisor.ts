@@ -6,7 +6,7 @@ import { OWN_TICK_MS } from "../../node/dev-settings.js";
 import { OWN_ZOOKEEPER } from "../../node/data-directory-checks.js";
 import { hideFromGit } from "../../platform/host/disk/hide-from-git.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
-import type { NodeEvents } from "../../platform/host/process/node-log-summarizer.js";
+import type { NodeLogSummarizer } from "../../platform/host/process/node-log-summarizer.js";
 import { isPaused } from "../../platform/host/process/sigstop-detection.js";
 import { pathBeside, pause, print, uptimeMs } from "../../platform/host/process/args-env-stdio.js";
 import { planRestart, restartText } from "./process-restart-policy.js";
@@ -48,14 +48,14 @@ interface Member {
 
 const childOf = ({ state }: Member): readonly Child[] => (state.is === "down" ? [] : [state.child]);
 
-export class DevProcesses {
+export class ProcessSupervisor {
   stopping = false;
   readonly #members: Member[] = [];
   #wasReady = false;
   #failed = false;
 
   constructor(
-    readonly events: NodeEvents,
+    readonly events: NodeLogSummarizer,
     readonly hooks: DevHooks,
     readonly restarts: Restarts,
   ) {}
@@ -76,10 +76,19 @@ export class DevProcesses {
 
   /** @param data the parent of ZooKeeper's data directory */
   startZooKeeper(at: { readonly host: string; readonly port: number }, data: string): void {
-    const place = ["--host", at.host, "--port", String(at.port), "--data", data, "--tick", String(OWN_TICK_MS)];
+    const addressArguments = [
+      "--host",
+      at.host,
+      "--port",
+      String(at.port),
+      "--data",
+      data,
+      "--tick",
+      String(OWN_TICK_MS),
+    ];
     this.#add(null, () => {
       hideFromGit(`${data}/${OWN_ZOOKEEPER}`);
-      const child = startNodeProcess({ script: MAIN, arguments: ["zookeeper", ...place] });
+      const child = startNodeProcess({ script: MAIN, arguments: ["zookeeper", ...addressArguments] });
       child.onErrorLine((line) => this.events.line("zookeeper", line)); // ZooKeeper logs to stderr
       return child;
     });

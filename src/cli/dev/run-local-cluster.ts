@@ -21,7 +21,7 @@ import {
   readTextFile,
   uptimeMs,
 } from "../../platform/host/process/args-env-stdio.js";
-import { NodeEvents } from "../../platform/host/process/node-log-summarizer.js";
+import { NodeLogSummarizer } from "../../platform/host/process/node-log-summarizer.js";
 import {
   listDirectory,
   makeTemporaryDirectory,
@@ -29,7 +29,7 @@ import {
 } from "../../platform/host/disk/temporary-directories.js";
 import { counted } from "../../platform/base/plurals.js";
 import { addressText } from "../../platform/world/host-port-format.js";
-import { DevProcesses } from "./process-supervisor.js";
+import { ProcessSupervisor } from "./process-supervisor.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/stderr-messages.js";
 import { reviveCommand, serveRevive } from "./revive-node-command.js";
@@ -83,8 +83,8 @@ export async function runDev(options: DevOptions): Promise<void> {
   const showReady = ([url, registry]: readonly [string | null, string | null]) =>
     print(readyText(ports, processes, options, { data, zookeeper, url, registry }));
   const ready = () => void Promise.all([consoleUrl, registryUrl]).then(showReady);
-  const processes: DevProcesses = new DevProcesses(
-    new NodeEvents(print, (ms, then) => void deadline(ms, then)),
+  const processes: ProcessSupervisor = new ProcessSupervisor(
+    new NodeLogSummarizer(print, (ms, then) => void deadline(ms, then)),
     {
       onReady: () => (file === null ? ready() : file.apply(`${HOST}:${port}`, processes, ready)),
       onEnd: (well) => void end(options.ephemeral ? data : null, well && file?.hasFailed !== true ? 0 : 1),
@@ -144,7 +144,7 @@ async function startConsole(
 async function startRegistry(
   { schemas: wanted }: DevOptions,
   taken: readonly number[],
-  processes: DevProcesses,
+  processes: ProcessSupervisor,
 ): Promise<string | null> {
   if (wanted === false) return null;
   const { startDevRegistry } = await import("./schema-registry-proxy.js");

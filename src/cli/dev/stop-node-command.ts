@@ -1,7 +1,7 @@
 /** `kontiki stop`: asks a node on this machine to prepare its shutdown, shows what it waits for, and stops it. */
 import { isWildcard, readAddress, type Address } from "../../node/parse-addresses.js";
 import { loadSettings } from "../../node/load-settings.js";
-import type { StopResponse } from "../../node/shutdown.js";
+import type { StopResponse } from "../../node/stop-requests.js";
 import { commandOverHttp } from "../../platform/host/http/node-command-client.js";
 import { environment, exit, pause, print, printError } from "../../platform/host/process/args-env-stdio.js";
 import { addressText } from "../../platform/world/host-port-format.js";

@@ -4,7 +4,7 @@ import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/parse-option-v
 import type { LineFormat, Printed } from "../../tools/records/consume-format-string.js";
 import type { Given } from "../command-runners/consume.js";
 import { isTrue } from "./kafka-script-translations.js";
-import type { Syntax, ToolArguments } from "./kafka-script-argument-parser.js";
+import type { Syntax, ToolArguments } from "./tool-arguments.js";
 
 const FORMATTER_OPTIONS: readonly string[] = ["property", "formatter-property"];
 const CLIENT_OPTIONS: readonly string[] = ["consumer-property", "command-property"];

@@ -1,11 +1,11 @@
 /** Emulates kafka-get-offsets.sh. Scripts parse its `topic:partition:offset` lines. */
 import { listOffsetsAtLeaders, type OffsetSpec } from "../../client/admin/list-offsets.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { numberRanges } from "../../platform/format/lists.js";
-import type { Syntax, ToolArguments } from "./kafka-script-argument-parser.js";
+import type { Syntax, ToolArguments } from "./tool-arguments.js";
 
 export const GET_OFFSETS: Syntax = {
   valued: ["topic", "partitions", "time"],

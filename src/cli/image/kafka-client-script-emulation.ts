@@ -5,7 +5,7 @@ import { environment } from "../../platform/host/process/args-env-stdio.js";
 import { commaList } from "../../platform/format/lists.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
 import { addressText } from "../../platform/world/host-port-format.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
@@ -25,7 +25,7 @@ import {
   LEADER_ELECTION,
   type Script,
 } from "./kafka-script-translations.js";
-import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./kafka-script-argument-parser.js";
+import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
 /** The same connection timeout as in Kafka's tools, which scripts rely on to wait for a broker. */
 const WAIT_MS = 60_000;

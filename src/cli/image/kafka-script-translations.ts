@@ -1,7 +1,7 @@
 /** Translates the command lines of Kafka's scripts into those of `kontiki`, keeping Kafka's defaults. Pure. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { timeOf } from "../../platform/format/times.js";
-import type { Syntax, ToolArguments } from "./kafka-script-argument-parser.js";
+import type { Syntax, ToolArguments } from "./tool-arguments.js";
 
 export interface Script {
   readonly syntax: Syntax;

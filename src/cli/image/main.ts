@@ -4,7 +4,7 @@
  */
 import "../../platform/host/process/launch.js";
 import { commandLine } from "../../platform/host/process/args-env-stdio.js";
-import { fail } from "../shared-command-helpers.js";
+import { fail } from "../command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 async function run([tool = "", ...given]: readonly string[]): Promise<void> {

@@ -16,7 +16,7 @@ import { isScram } from "../../protocol/security/scram.js";
 import { checkLogFormat, logLevel } from "../commands/node.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { takeOverFirst } from "../takeover/node-startup-hook.js";
-import { ToolArguments } from "./kafka-script-argument-parser.js";
+import { ToolArguments } from "./tool-arguments.js";
 
 /** Holds the users from `kafka-storage format --add-scram`, one per line, until the node starts. */
 const USERS_FILE = "/tmp/kontiki-add-scram";

@@ -2,7 +2,7 @@
  * Translates command lines in the syntax of Kafka's scripts and kcat into Kontiki's syntax before they are parsed. A
  * command's own options are never translated, so a native command line is unchanged.
  */
-import type { Command } from "../shared-command-helpers.js";
+import type { Command } from "../command.js";
 import { ACTIONS, CONNECTION, OPTIONS } from "./option-translation-table.js";
 import type { Instead, Rule } from "./translation-rule-types.js";
 

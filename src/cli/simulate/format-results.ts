@@ -2,7 +2,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Violation } from "../../testing/simulator/run-types.js";
 import type { Progress } from "../../testing/simulator/run-plan.js";
-import type { Tally } from "../../testing/simulator/seed-results-tally.js";
+import type { SeedTally } from "../../testing/simulator/seed-tally.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { counted, thousands } from "../../platform/base/plurals.js";
 
@@ -17,7 +17,7 @@ export function describeViolation({ rule, atMs, text }: Violation, lines: readon
   return `VIOLATION: ${rule}, at ${(atMs / 1000).toFixed(3)} s of virtual time\n  ${text.split("\n").join("\n  ")}\n\nThe last events of each node:\n${lines.join("\n")}`;
 }
 
-export function seedsProgress(tally: Tally, total: number, realMs: number): string {
+export function seedsProgress(tally: SeedTally, total: number, realMs: number): string {
   const { seeds, violations } = tally;
   const filled = Math.floor((seeds / total) * BAR_WIDTH);
   const left = seeds === 0 ? "" : `  ${clock((realMs / seeds) * (total - seeds))} left`;
@@ -25,7 +25,7 @@ export function seedsProgress(tally: Tally, total: number, realMs: number): stri
 }
 
 /** The results of many seeds. */
-export function seedsTable(tally: Tally, realMs: number): string {
+export function seedsTable(tally: SeedTally, realMs: number): string {
   const rows = (counts: ReadonlyMap<string, number>) => [...counts].sort(([a], [b]) => (a < b ? -1 : 1));
   const violated = [...groupBy(tally.violations, ({ violation }) => violation.rule)]
     .sort(([, a], [, b]) => b.length - a.length)

@@ -5,15 +5,15 @@ import type { FailoverFault, FailoverPair, RecordedFailover } from "../../protoc
 import type { Moment } from "../../protocol/reports/quorum-view-types.js";
 import type { Frame } from "../../protocol/reports/simulation-recording.js";
 import { leaseSettings, PROFILES } from "../../testing/lab/compare/benchmarked-configurations.js";
-import { Brokers } from "../../testing/lab/compare/probe/leader-search.js";
+import { LeaderSearch } from "../../testing/lab/compare/probe/leader-search.js";
 import { type Acknowledged, firstByAnother } from "../../testing/lab/compare/probe/outages-and-loss.js";
-import { ProbeWriter } from "../../testing/lab/compare/probe/single-partition-producer.js";
+import { SinglePartitionProducer } from "../../testing/lab/compare/probe/single-partition-producer.js";
 import { PARTS } from "../../testing/simulator/default-workload-and-invariants.js";
 import { controllerAmong } from "../../testing/simulator/find-active-controller.js";
 import type { Plan } from "../../testing/simulator/plan/plan-schema.js";
 import { type Parts, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
 import type { Run } from "../../testing/simulator/run-types.js";
-import { Recorder } from "../../testing/simulator/watch/playback-frame-recorder.js";
+import { FrameRecorder } from "../../testing/simulator/watch/frame-recorder.js";
 
 type Mode = "raft" | "zookeeper";
 
@@ -50,7 +50,7 @@ function planOf(coordination: Mode, kind: FailoverFault): Plan {
 }
 
 /** Creates a partition that the active controller's node leads, and writes to it with the benchmark's producer. */
-function produce({ sim, cluster }: Run, onStart: (writer: ProbeWriter, controller: number) => void): void {
+function produce({ sim, cluster }: Run, onStart: (writer: SinglePartitionProducer, controller: number) => void): void {
   sim.at(TOPIC_MS, () => {
     const id = controllerAmong(cluster)?.id ?? 0;
     const { broker, worlds } = cluster.node(id).current ?? {};
@@ -63,9 +63,9 @@ function produce({ sim, cluster }: Run, onStart: (writer: ProbeWriter, controlle
     const machine = sim.machine("producer");
     const process = machine.start({ name: "client" });
     const world = process.world({ role: "client" });
-    const brokers = new Brokers(world, new Map(cluster.bootstrap.map((address, i) => [i + 1, address])));
+    const brokers = new LeaderSearch(world, new Map(cluster.bootstrap.map((address, i) => [i + 1, address])));
     const stream = { topic: TOPIC, partition: 0, acks: -1, everyMs: 20 } as const;
-    const writer = new ProbeWriter(world, brokers, stream, () => sim.nowMs);
+    const writer = new SinglePartitionProducer(world, brokers, stream, () => sim.nowMs);
     world.clock.soon(() => writer.start());
     sim.at(FAULT_MS + SHOWN.untilMs, () => machine.crash(process));
     onStart(writer, id);
@@ -73,7 +73,7 @@ function produce({ sim, cluster }: Run, onStart: (writer: ProbeWriter, controlle
 }
 
 async function record(mode: Mode, fault: FailoverFault): Promise<RecordedFailover> {
-  const recorder = new Recorder();
+  const recorder = new FrameRecorder();
   const watcher: Watcher = {
     onFault: (...given) => recorder.onFault(...given),
     afterEvent(cluster, faults) {

@@ -25,15 +25,15 @@ import { PlanFault, readPlan } from "../../testing/simulator/plan/read-saved-pla
 import type { RunResult, Violation } from "../../testing/simulator/run-types.js";
 import { type Parts, type Progress, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
 import { shrink } from "../../testing/simulator/shrink-failing-plan.js";
-import { listed, Tally } from "../../testing/simulator/seed-results-tally.js";
+import { listed, SeedTally } from "../../testing/simulator/seed-tally.js";
 import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/failover-demo-plan.js";
-import { Recorder } from "../../testing/simulator/watch/playback-frame-recorder.js";
+import { FrameRecorder } from "../../testing/simulator/watch/frame-recorder.js";
 import { Workload } from "../../testing/simulator/workload/workload.js";
 import { counted } from "../../platform/base/plurals.js";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { LiveLine } from "../output/progress-line.js";
+import { LiveLine } from "../output/live-line.js";
 import { quoted } from "../../platform/format/shell-quoting.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./format-results.js";
 
@@ -95,7 +95,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
 
 async function runOne(options: SimulateOptions): Promise<void> {
   const plan = chosenPlan(options);
-  const watcher = options.watch ? new Recorder() : undefined;
+  const watcher = options.watch ? new FrameRecorder() : undefined;
   const { history, isLesson } = options;
   if (history !== undefined) beginHistory(history); // detect an unwritable file before the long run
   const line = liveLine(options);
@@ -220,8 +220,8 @@ async function keep(plan: Plan, violation: Violation, options: SimulateOptions):
     const line = liveLine(options);
     const left = (faults: number, clients: number) =>
       `${counted(faults, "fault")} and ${counted(clients, "client")} left`;
-    const judge = async (candidate: Plan) => (await run(candidate)).violations[0] ?? null;
-    small = await shrink(plan, violation, judge, ({ reruns, faults, clients }) =>
+    const firstViolation = async (candidate: Plan) => (await run(candidate)).violations[0] ?? null;
+    small = await shrink(plan, violation, firstViolation, ({ reruns, faults, clients }) =>
       line?.show(() => `shrinking: ${counted(reruns, "rerun")}, ${left(faults, clients)}`),
     );
     line?.end();
@@ -284,7 +284,7 @@ async function runMany(options: SimulateOptions): Promise<void> {
   drawOptions(options); // report invalid options once instead of in each child process
   const count = Math.min(processorCount(), options.seeds);
   const line = liveLine(options);
-  const tally = new Tally();
+  const tally = new SeedTally();
   const failures: { readonly seed: string; readonly violation: Violation; readonly kept: string | null }[] = [];
   const children: Child[] = [];
   const ends: string[] = []; // the exit signals or codes of failed child processes

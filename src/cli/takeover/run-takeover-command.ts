@@ -7,9 +7,9 @@ import { reportLines } from "../../tools/takeover/plan/build-takeover-report.js"
 import { readVoters } from "../../tools/takeover/derive-config-from-kafka.js";
 import { TakeoverRejected, type Rejection, type Voter } from "../../tools/takeover/types.js";
 import type { TakeoverFlags } from "./flags.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { show } from "../run-cluster-command.js";
-import { dryRunHere, type HostOptions, takeOverHere } from "./run-with-host-io.js";
+import { dryRunHere, type HostOptions, takeOverHere } from "./take-over-here.js";
 import { commandWith, type From, fromOption } from "./node-settings-source.js";
 import { DID, isWarning, lossNames, progressText } from "./messages.js";
 
@@ -34,7 +34,7 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
       onWaiting: line.warn,
     };
     try {
-      return await (given.dryRun ? looked(from, options) : done(from, options, line.warn));
+      return await (given.dryRun ? dryRun(from, options) : done(from, options, line.warn));
     } catch (error) {
       if (!(error instanceof TakeoverRejected) || !given.json) throw error;
       return { text: "", data: { refusals: error.refusals }, exitCode: 1 };
@@ -55,7 +55,7 @@ function votersOption(text: string): readonly Voter[] {
 
 const rejectionLines = (rejections: readonly Rejection[]) => rejections.map(({ message }) => `error: ${message}`);
 
-async function looked(from: From, options: HostOptions): Promise<CommandResult> {
+async function dryRun(from: From, options: HostOptions): Promise<CommandResult> {
   const report = await dryRunHere(from, options);
   const isRejected = report.refusals.length > 0;
   const isReady = report.cluster !== null && report.refusals.every(({ code }) => code === "kafka-running");

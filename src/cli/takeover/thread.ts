@@ -7,7 +7,7 @@ import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
 import { uptimeMs } from "../../platform/host/process/args-env-stdio.js";
 import { threadSide } from "../../platform/host/threads/thread.js";
 import { reportLines } from "../../tools/takeover/plan/build-takeover-report.js";
-import { cameLaterHere, takeOverHere } from "./run-with-host-io.js";
+import { cameLaterHere, takeOverHere } from "./take-over-here.js";
 import type { From } from "./node-settings-source.js";
 import { DID, isWarning, progressText } from "./messages.js";
 

@@ -13,10 +13,10 @@ import { lossLines } from "../../tools/takeover/finish-or-undo/rollback-loss-tex
 import { type Undone, undoTakeover } from "../../tools/takeover/finish-or-undo/undo.js";
 import type { DirectoryOptions } from "./flags.js";
 import { typedYes } from "../output/confirm.js";
-import { withProgress } from "../output/progress-line.js";
+import { withProgress } from "../output/live-line.js";
 import { printLine } from "../output/stderr-messages.js";
 import { show } from "../run-cluster-command.js";
-import { inHostWorld, NodeLine } from "./run-with-host-io.js";
+import { inHostWorld, NodeLine } from "./take-over-here.js";
 import { fromOption, sourceOf } from "./node-settings-source.js";
 import { lossNames, progressText } from "./messages.js";
 

@@ -1,9 +1,9 @@
 /** The navigation state and key bindings of `kontiki top`. */
 import type { Span } from "../../protocol/reports/common-view-types.js";
-import { type Page, type Place, type Row, type Table, totalOf } from "./page-content-model.js";
+import { type Page, type Route, type Row, type Table, totalOf } from "./page-content-model.js";
 
 export interface Position {
-  readonly place: Place;
+  readonly route: Route;
   /** The name of the selected table, or null for the first table. */
   readonly table: string | null;
   /** The selected row's index in the full list or, on a text page, the first visible line. */
@@ -42,16 +42,16 @@ s, r       sort by another column, reverse the order
 h          graphs of the last hour, or of five minutes
 q          quit`;
 
-const at = (place: Place): Position => ({ place, table: null, cursor: 0, search: "", sort: 0, reverse: false });
+const at = (route: Route): Position => ({ route, table: null, cursor: 0, search: "", sort: 0, reverse: false });
 
-export const initialState = (place: Place, span: Span): State => ({
-  here: at(place),
+export const initialState = (route: Route, span: Span): State => ({
+  here: at(route),
   before: [],
   span,
   isTyping: false,
 });
 
-export const isSearchable = ({ kind }: Place): boolean => kind === "topics" || kind === "groups" || kind === "group";
+export const isSearchable = ({ kind }: Route): boolean => kind === "topics" || kind === "groups" || kind === "group";
 
 export interface Selection {
   /** The non-empty tables. */
@@ -86,7 +86,7 @@ export function onKey(state: State, key: string, { page, pageRows, lastCursor }:
   const reorder = (changed: Partial<Position>) => change({ ...changed, table: null, cursor: 0 });
   const move = (by: number) =>
     change({ table: table?.name ?? null, cursor: Math.max(0, Math.min(lastCursor, cursor + by)) });
-  const open = (place: Place): State => ({ ...state, here: at(place), before: [...before, here].slice(-BEFORE_MAX) });
+  const open = (route: Route): State => ({ ...state, here: at(route), before: [...before, here].slice(-BEFORE_MAX) });
   const explains = row?.explains ?? page?.explains;
   const explain = () => (explains === undefined ? state : open({ kind: "explain", subject: explains }));
   if (state.isTyping) {
@@ -132,7 +132,7 @@ export function onKey(state: State, key: string, { page, pageRows, lastCursor }:
       if (here.search !== "") return reorder({ search: "" });
       return { ...state, here: before.at(-1) ?? here, before: before.slice(0, -1) };
     case "/":
-      return { ...state, isTyping: isSearchable(here.place) };
+      return { ...state, isTyping: isSearchable(here.route) };
     case "s":
       return reorder({ sort: here.sort + 1, reverse: false });
     case "r":
@@ -140,7 +140,7 @@ export function onKey(state: State, key: string, { page, pageRows, lastCursor }:
     case "h":
       return { ...state, span: state.span === "1h" ? "5m" : "1h" };
     case "?":
-      return here.place.kind === "help" ? state : open({ kind: "help" });
+      return here.route.kind === "help" ? state : open({ kind: "help" });
     default:
       return state;
   }

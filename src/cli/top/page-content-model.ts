@@ -3,7 +3,7 @@ import type { Cell } from "../../platform/base/terminal-table.js";
 import type { Subject } from "../../protocol/reports/diagnosis-types.js";
 import type { Series } from "../../protocol/reports/common-view-types.js";
 
-export type Place =
+export type Route =
   | { readonly kind: "cluster" | "topics" | "groups" | "help" }
   | { readonly kind: "topic" | "group"; readonly name: string }
   | { readonly kind: "explain"; readonly subject: Subject };
@@ -43,7 +43,7 @@ export interface Table {
 export interface Row {
   readonly cells: readonly Cell[];
   readonly tone?: Tone;
-  readonly opens?: Place;
+  readonly opens?: Route;
   readonly explains?: Subject | undefined;
 }
 

@@ -163,7 +163,7 @@ function titleLine(
   selection: Selection,
   columns: number,
 ): Line {
-  const { kind } = (before[0] ?? here).place;
+  const { kind } = (before[0] ?? here).route;
   const tabs = ["cluster", "topics", "groups"].map((tab) => (tab.startsWith(kind) ? `[${tab}]` : ` ${tab} `)).join("");
   const { table, cursor } = selection;
   const facts = [
@@ -187,7 +187,7 @@ function keysLine(state: State, { page, order }: Content, { tables, row }: Selec
     [(row?.explains ?? page?.explains) !== undefined, "e explain"],
     [true, "c t g views"],
     [tables.length > 1, "Tab next table"],
-    [isSearchable(here.place), "/ search"],
+    [isSearchable(here.route), "/ search"],
     [order !== null, "s sort"],
   ] as const;
   const text = offered.reduce(

@@ -6,7 +6,7 @@
 import { environment, exit, terminalColumns } from "../../platform/host/process/args-env-stdio.js";
 import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/full-screen-mode.js";
 import type { Timer } from "../../platform/world/clock.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/connection-pool.js";
 import { type ClusterOptions, show, withCluster } from "../run-cluster-command.js";
@@ -14,7 +14,7 @@ import { addresses } from "../../tools/common/parse-option-values.js";
 import { ViewCache } from "../../tools/console-views/activity/view-cache.js";
 import { type Content, frame, plainText } from "./render-page.js";
 import { HELP_PAGE, load, requestOf } from "./fetch-view-data.js";
-import type { Place } from "./page-content-model.js";
+import type { Route } from "./page-content-model.js";
 import { initialState, onKey, type Shown, type State } from "./navigation-state.js";
 
 export interface TopOptions extends ClusterOptions {
@@ -37,7 +37,7 @@ const WIDE_COLUMNS = 1_000;
 const NOTHING: Content = { page: null, error: null, order: null };
 
 export async function top(options: TopOptions): Promise<void> {
-  const state = initialState(placeOf(options), options.span);
+  const state = initialState(initialRoute(options), options.span);
   if (options.once === true || options.json === true || !hasScreen()) {
     const { page, data } = await withCluster(options, "nothing", (client) =>
       load(client, new ViewCache(), requestOf(state)),
@@ -52,7 +52,7 @@ export async function top(options: TopOptions): Promise<void> {
   exit(0);
 }
 
-function placeOf({ topics, groups, topic, group }: TopOptions): Place {
+function initialRoute({ topics, groups, topic, group }: TopOptions): Route {
   if (topic !== undefined) return { kind: "topic", name: topic };
   if (group !== undefined) return { kind: "group", name: group };
   return { kind: topics === true ? "topics" : groups === true ? "groups" : "cluster" };
@@ -96,7 +96,7 @@ class Top {
     const state = onKey(before, key, this.#shown);
     if (state === null) return this.#quit();
     this.#state = state;
-    if (state.here.place !== before.here.place) this.#content = NOTHING;
+    if (state.here.route !== before.here.route) this.#content = NOTHING;
     if (this.#content === NOTHING || JSON.stringify(requestOf(state)) !== JSON.stringify(requestOf(before)))
       this.#poll();
     this.#draw();
@@ -118,7 +118,7 @@ class Top {
   /** Starts a poll, cancelling any poll in progress. */
   #poll(): void {
     this.#stopPolling();
-    if (this.#state.here.place.kind === "help") return void (this.#content = { ...NOTHING, page: HELP_PAGE });
+    if (this.#state.here.route.kind === "help") return void (this.#content = { ...NOTHING, page: HELP_PAGE });
     const lease = (this.#lease = this.#pool.lease(this.reach));
     this.#load(lease)
       .then(({ nextMs, ...content }) => {

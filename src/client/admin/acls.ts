@@ -4,7 +4,7 @@ import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/ope
 import { DescribeAclsRequest, DescribeAclsResponse } from "../../protocol/wire/messages/29-describe-acls.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../protocol/wire/messages/30-create-acls.js";
 import { DeleteAclsRequest, DeleteAclsResponse } from "../../protocol/wire/messages/31-delete-acls.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 const ANY_CODE = 1;

@@ -8,7 +8,7 @@ import {
   UnregisterBrokerResponse,
 } from "../../protocol/wire/messages/64-unregister-broker.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { type Result, resultOf } from "./results.js";
 
 /** How long to wait for the response after the tracing period has ended. */

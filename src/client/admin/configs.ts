@@ -8,7 +8,7 @@ import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from "../../protocol/wire/messages/74-list-config-resources.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 const RESOURCE_CODES = { topic: 2, broker: 4, group: 32 } as const;

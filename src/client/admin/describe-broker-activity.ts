@@ -7,7 +7,7 @@ import {
   DescribeActivityRequest,
   DescribeActivityResponse,
 } from "../../protocol/wire/internal/describe-cluster-stats-api.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/error-responses.js";
 
 /** Selects the sections of the response. */

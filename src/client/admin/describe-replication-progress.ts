@@ -4,7 +4,7 @@ import {
   DescribeReplicationResponse,
 } from "../../protocol/wire/internal/describe-replication.js";
 import { Retriable } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 
 export type ReplicationReport = Omit<DescribeReplicationResponse, "throttleTimeMs">;
 

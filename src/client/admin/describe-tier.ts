@@ -8,7 +8,7 @@ import {
   DescribeTierResponse,
 } from "../../protocol/wire/internal/describe-tier.js";
 import { Retriable } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 
 /** Longer than a broker's own retries, so that its error arrives. */
 const CHECK_MS = 60_000;

@@ -1,6 +1,6 @@
 /** Preferred leader election (KIP-183). */
 import { ElectLeadersRequest, ElectLeadersResponse } from "../../protocol/wire/messages/43-elect-leaders.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type Result, resultOf } from "./results.js";
 

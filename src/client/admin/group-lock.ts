@@ -15,7 +15,7 @@ import type { ClusterClient } from "../cluster/cluster-client.js";
 import { errorOf, permissionFor, type Rejection } from "../cluster/error-responses.js";
 import { isRejectedWith, nullOnError, Retriable, UserError } from "../cluster/errors.js";
 import { LONG, type RetryPolicy } from "../cluster/retry.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 
 /** How long a crashed run blocks the next one. It is doubled while the coordinator rejects it as too short. */
 const SESSION_MS = 10_000;

@@ -10,7 +10,7 @@ import {
   DescribeRebalancesRequest,
   DescribeRebalancesResponse,
 } from "../../protocol/wire/internal/describe-rebalances.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, permissionFor } from "../cluster/error-responses.js";
 import { memberName } from "./groups.js";
 

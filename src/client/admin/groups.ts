@@ -19,7 +19,7 @@ import {
   StreamsGroupDescribeResponse,
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
 import { UNKNOWN_OPERATIONS } from "../cluster/authorized-operations.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 

@@ -3,7 +3,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import type { ClusterClient, LedPartition } from "../cluster/cluster-client.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
 import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";

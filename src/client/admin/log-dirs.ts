@@ -6,7 +6,7 @@ import {
   AlterReplicaLogDirsResponse,
 } from "../../protocol/wire/messages/34-alter-replica-log-dirs.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type Result, resultOf } from "./results.js";
 

@@ -5,7 +5,7 @@ import {
   DescribeProducersRequest,
   DescribeProducersResponse,
 } from "../../protocol/wire/messages/61-describe-producers.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
 import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";

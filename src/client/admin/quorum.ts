@@ -8,7 +8,7 @@ import {
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wire/messages/55-describe-quorum.js";
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../protocol/wire/messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "../../protocol/wire/messages/81-remove-raft-voter.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { rejectionOf } from "../cluster/error-responses.js";
 import { type Result, resultOf } from "./results.js";
 

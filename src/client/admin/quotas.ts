@@ -7,7 +7,7 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from "../../protocol/wire/messages/49-alter-client-quotas.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 

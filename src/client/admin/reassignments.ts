@@ -7,7 +7,7 @@ import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from "../../protocol/wire/messages/46-list-partition-reassignments.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type Result, resultOf } from "./results.js";
 

@@ -28,7 +28,7 @@ import {
   DeleteShareGroupOffsetsResponse,
 } from "../../protocol/wire/messages/92-delete-share-group-offsets.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import type { CommittedOffset } from "./committed-offsets.js";

@@ -9,7 +9,7 @@ import {
 import { RestoreTierRequest, RestoreTierResponse } from "../../protocol/wire/internal/restore-tier-api.js";
 import { errorOf, permissionOn } from "../cluster/error-responses.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { resultOf } from "./results.js";
 
 export { familyOf };

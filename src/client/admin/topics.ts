@@ -18,8 +18,8 @@ import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
 } from "../../protocol/wire/messages/75-describe-topic-partitions.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
-import type { Infer } from "../../protocol/wire/message-declaration-dsl.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { Infer } from "../../protocol/wire/message.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 

@@ -5,7 +5,7 @@ import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { eachRecord } from "../../protocol/records/record-reader.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 
 /** A batch with one marker has 78 bytes. */

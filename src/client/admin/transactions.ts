@@ -11,7 +11,7 @@ import {
   ListTransactionsResponse,
 } from "../../protocol/wire/messages/66-list-transactions.js";
 import { Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import type { ProducerState } from "./producers.js";

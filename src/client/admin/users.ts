@@ -20,7 +20,7 @@ import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
 } from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 

@@ -3,7 +3,7 @@ import type { Remote } from "../../platform/world/network.js";
 import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/wire/messages/10-find-coordinator.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { Retriable } from "./errors.js";
-import type { KafkaClient } from "./single-broker-client.js";
+import type { KafkaClient } from "./kafka-client.js";
 import { errorOf, rejectionOf, permissionFor } from "./error-responses.js";
 
 /** The first version of DescribeCluster that lists fenced brokers. */

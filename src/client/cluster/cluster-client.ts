@@ -19,7 +19,7 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { type Bootstrap, Connections } from "./connections.js";
 import { nullOnError, inCluster, Retriable, TopicGone } from "./errors.js";
-import { type Address, KafkaClient, type ConnectOptions, userOf } from "./single-broker-client.js";
+import { type Address, KafkaClient, type ConnectOptions, userOf } from "./kafka-client.js";
 import { type ClusterDescription, coordinatorOf, describeCluster } from "./cluster-and-coordinator-discovery.js";
 import { errorOf, permissionFor } from "./error-responses.js";
 import { LONG, type RetryPolicy, retryFor, SHORT } from "./retry.js";

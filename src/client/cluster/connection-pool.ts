@@ -11,7 +11,7 @@ import { type BrokerConnection, ConnectionLost } from "../connection/connection.
 import { addressText } from "../../platform/world/host-port-format.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import { UserError } from "./errors.js";
-import type { Address, ConnectionLease, KafkaClient, ConnectOptions } from "./single-broker-client.js";
+import type { Address, ConnectionLease, KafkaClient, ConnectOptions } from "./kafka-client.js";
 
 /**
  * Older connections are not reused. Brokers check a password only during authentication, so this age limits how long a

@@ -2,11 +2,11 @@
  * The connections of a ClusterClient: one for requests that any broker can serve, and one or more to each specific
  * broker. A closed connection is reopened on demand.
  */
-import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../platform/base/coalesced-task.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { Retriable, UserError } from "./errors.js";
-import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./single-broker-client.js";
+import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./kafka-client.js";
 
 export interface Bootstrap {
   readonly reach: ConnectOptions;
@@ -18,7 +18,7 @@ export interface Bootstrap {
 export class Connections {
   /** The current connection for requests that any broker can serve. */
   #any: KafkaClient | null;
-  readonly #dialling = new Coalesced(() => this.#dialAny());
+  readonly #dialling = new CoalescedTask(() => this.#dialAny());
   /** When each address last failed or was avoided. The least recently failed address is tried first. */
   readonly #failedAtMs = new Map<string, number>();
   /** Open and pending connections, by broker id and connection index. */

@@ -6,7 +6,7 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { Retriable } from "./errors.js";
 import { SEE_CHECK } from "./connection-error-messages.js";
 import { concurrentFlatMap } from "./concurrent-flat-map.js";
-import type { KafkaClient } from "./single-broker-client.js";
+import type { KafkaClient } from "./kafka-client.js";
 import { visibleTopics } from "./similar-names.js";
 
 export const GROUPS = { topic: "__consumer_offsets", entries: "groups" } as const;

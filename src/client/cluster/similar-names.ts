@@ -1,6 +1,6 @@
 /** Suggests existing names for one that does not exist. */
 import { didYouMean } from "../../platform/base/similar-names.js";
-import type { KafkaClient } from "./single-broker-client.js";
+import type { KafkaClient } from "./kafka-client.js";
 
 /** Suggests a similar topic that the user may describe, as a suffix for "X does not exist". */
 export async function didYouMeanTopic(client: KafkaClient, name: string): Promise<string> {

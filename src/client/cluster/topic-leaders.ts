@@ -4,7 +4,7 @@ import type { PartitionLeader } from "../connection/cluster-metadata.js";
 import { isRetriable } from "../connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { isAuthorized, UNKNOWN_OPERATIONS } from "./authorized-operations.js";
-import type { KafkaClient } from "./single-broker-client.js";
+import type { KafkaClient } from "./kafka-client.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { nullOnError, Retriable, UnknownTopic } from "./errors.js";
 import { didYouMeanTopic } from "./similar-names.js";

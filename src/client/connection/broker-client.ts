@@ -3,7 +3,7 @@
  * that both sides support, and reauthenticates before its SASL session expires.
  */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
-import type { Message } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../protocol/wire/message.js";
 import { SaslAuthenticateRequest } from "../../protocol/wire/messages/36-sasl-authenticate.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { Clock } from "../../platform/world/clock.js";
@@ -17,7 +17,7 @@ import {
   type Handshake,
   handshake,
   type SupportedVersions,
-} from "./api-versions-handshake.js";
+} from "./handshake.js";
 import { LoginRejected, logIn } from "./sasl-login.js";
 
 const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;

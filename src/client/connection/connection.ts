@@ -10,7 +10,7 @@
  */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
-import type { Message } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../protocol/wire/message.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { Connection, ConnectionEnd, Network } from "../../platform/world/network.js";
 

@@ -8,7 +8,7 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from "../../protocol/wire/messages/36-sasl-authenticate.js";
-import type { Message } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../protocol/wire/message.js";
 import { beginSasl, SaslClientError, type SaslLogin } from "../../protocol/security/sasl-client.js";
 
 /** The maximum number of round trips, which is more than any mechanism needs. */

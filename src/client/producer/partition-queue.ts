@@ -5,7 +5,7 @@
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { type CodecName, HEADER_BYTES } from "../../protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.js";
+import { buildBatch, type NewRecord } from "../../protocol/records/build-batch.js";
 import type { ProducerId } from "../admin/producers.js";
 import { maxBytesOf } from "./topic-limit-checks.js";
 

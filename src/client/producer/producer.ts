@@ -8,20 +8,20 @@
  * Records that are sent in one event loop iteration, or while a request is in flight, share a batch. Requests to
  * different leaders are independent. The caller must limit the number of queued records.
  */
-import { Coalesced } from "../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../platform/base/coalesced-task.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import { toError } from "../../platform/base/cross-realm-type-checks.js";
 import type { CodecName } from "../../protocol/records/batch.js";
-import type { NewRecord } from "../../protocol/records/batch-builder.js";
+import type { NewRecord } from "../../protocol/records/build-batch.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
-import type { Infer } from "../../protocol/wire/message-declaration-dsl.js";
+import type { Infer } from "../../protocol/wire/message.js";
 import { initProducerId, type ProducerId } from "../admin/producers.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { rejectionIn, Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, grantAdvice, rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { SHORT } from "../cluster/retry.js";
 import { PAUSE_MS } from "../cluster/topic-leaders.js";
@@ -83,7 +83,7 @@ export interface ProducerOptions {
 }
 
 interface Partition {
-  readonly lane: PartitionQueue<Entry>;
+  readonly partitionQueue: PartitionQueue<Entry>;
   /** All ids that the topic has had while producing. A broker with stale metadata may report an earlier id again. */
   readonly topicIds: Set<Uuid>;
   /** True from the start of a request to the end of the pause after its failure. */
@@ -96,7 +96,7 @@ type Result = Infer<typeof ProduceResponse>["responses"][number]["partitionRespo
 export class Producer {
   readonly #partitions = new Map<number, Partition>();
   readonly #busyLeaders = new Set<number>();
-  readonly #refreshing = new Coalesced(() => this.route.refresh());
+  readonly #refreshing = new CoalescedTask(() => this.route.refresh());
   #partitionCount: number;
   #turn: number;
   /** The sticky partition for records without a key, until the next requests are sent. */
@@ -122,11 +122,16 @@ export class Producer {
     if (this.#closedBy !== null) return entry.settle({ kind: "failed", error: this.#closedBy, isInDoubt: false });
     let state = this.#partitions.get(partition);
     if (state === undefined) {
-      const lane = new PartitionQueue<Entry>(partition, this.id, this.options.codec, this.options.firstSequence);
-      state = { lane, topicIds: new Set(), isBusy: false, failingSinceMs: null };
+      const partitionQueue = new PartitionQueue<Entry>(
+        partition,
+        this.id,
+        this.options.codec,
+        this.options.firstSequence,
+      );
+      state = { partitionQueue, topicIds: new Set(), isBusy: false, failingSinceMs: null };
       this.#partitions.set(partition, state);
     }
-    state.lane.add(entry);
+    state.partitionQueue.add(entry);
     this.#dispatchSoon();
   }
 
@@ -155,9 +160,11 @@ export class Producer {
   #dispatch(): void {
     this.#isDispatchDue = false;
     this.#keyless = null;
-    const ready = [...this.#partitions.values()].filter(({ lane, isBusy }) => !isBusy && !lane.isEmpty);
+    const ready = [...this.#partitions.values()].filter(
+      ({ partitionQueue, isBusy }) => !isBusy && !partitionQueue.isEmpty,
+    );
     const { cluster, topic } = this.route;
-    for (const [leader, states] of groupBy(ready, ({ lane: { partition } }) =>
+    for (const [leader, states] of groupBy(ready, ({ partitionQueue: { partition } }) =>
       cluster.leaderOf({ topic, partition }),
     )) {
       if (leader < 0)
@@ -194,15 +201,19 @@ export class Producer {
     const { cluster, topic } = this.route;
     const client = await cluster.connection(leader);
     const topicId = cluster.topicId(topic);
-    for (const { lane, topicIds } of states) {
+    for (const { partitionQueue, topicIds } of states) {
       if (topicId === NO_UUID || topicIds.has(topicId)) continue;
-      if (topicIds.size > 0) lane.rewind();
+      if (topicIds.size > 0) partitionQueue.rewind();
       topicIds.add(topicId);
     }
-    for (const { lane } of states) if (lane.isExhausted) lane.renew(await producerIdOf(client, topic));
+    for (const { partitionQueue } of states)
+      if (partitionQueue.isExhausted) partitionQueue.renew(await producerIdOf(client, topic));
     if (this.#closedBy !== null) return [];
     const maxBytes = Math.min(this.options.maxBytes ?? Infinity, USUAL_BATCH_BYTES);
-    const partitionData = states.map(({ lane }) => ({ index: lane.partition, records: lane.next(maxBytes) }));
+    const partitionData = states.map(({ partitionQueue }) => ({
+      index: partitionQueue.partition,
+      records: partitionQueue.next(maxBytes),
+    }));
     const { responses, throttleTimeMs } = await client
       .ask(ProduceRequest, ProduceResponse, {
         acks: ALL_IN_SYNC,
@@ -213,20 +224,23 @@ export class Producer {
         attempt.sinceMs = Math.max(attempt.sinceMs, client.broker.connection.transferMs);
       });
     const results = new Map((responses[0]?.partitionResponses ?? []).map((result) => [result.index, result]));
-    const faults = states.map(({ lane }) => this.#onResult(lane, results.get(lane.partition)));
+    const faults = states.map(({ partitionQueue }) =>
+      this.#onResult(partitionQueue, results.get(partitionQueue.partition)),
+    );
     // The broker reads no requests while it throttles the client, so a request sent now could time out.
-    if (throttleTimeMs > 0 && states.some(({ lane }) => !lane.isEmpty)) await cluster.clock.sleep(throttleTimeMs);
+    if (throttleTimeMs > 0 && states.some(({ partitionQueue }) => !partitionQueue.isEmpty))
+      await cluster.clock.sleep(throttleTimeMs);
     return faults;
   }
 
-  #onResult(lane: PartitionQueue<Entry>, result: Result | undefined): Error | null {
+  #onResult(partitionQueue: PartitionQueue<Entry>, result: Result | undefined): Error | null {
     const { topic, cluster } = this.route;
-    const { partition } = lane;
+    const { partition } = partitionQueue;
     if (result === undefined) return new Retriable(`the response lacks partition ${partition} of ${topic}`);
     const error = errorName(result.errorCode);
     if (error === "NONE" || error === "DUPLICATE_SEQUENCE_NUMBER") {
       const [base, appendMs] = [Number(result.baseOffset), Number(result.logAppendTimeMs)];
-      for (const [i, { record, settle }] of lane.acknowledged().entries()) {
+      for (const [i, { record, settle }] of partitionQueue.acknowledged().entries()) {
         const timestamp = appendMs > 0 ? appendMs : record.timestamp;
         settle({ kind: "written", partition, offset: base < 0 ? -1 : base + i, timestamp });
       }
@@ -235,10 +249,10 @@ export class Producer {
     const fault = errorOf(`partition ${partition} of ${topic}`, result, permissionFor(cluster, "Produce", topic));
     if (fault instanceof Retriable || error === "UNKNOWN_SERVER_ERROR") return fault; // the batch may be in the log
     const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
-    const rejected = lane.rejected({ error, message: result.errorMessage, wrong });
+    const rejected = partitionQueue.rejected({ error, message: result.errorMessage, wrong });
     for (const { entry, reason } of rejected ?? []) entry.settle({ kind: "refused", reason });
     if (rejected !== null) return null;
-    if (!GAPS.has(error) || this.options.onGap === undefined || !lane.restart()) return fault;
+    if (!GAPS.has(error) || this.options.onGap === undefined || !partitionQueue.restart()) return fault;
     this.options.onGap(fault);
     return new Retriable(fault.message, fault.fault);
   }
@@ -267,7 +281,7 @@ export class Producer {
   }
 
   #abandon(state: Partition, error: Error): void {
-    const { inDoubt, unsent } = state.lane.abandon();
+    const { inDoubt, unsent } = state.partitionQueue.abandon();
     state.failingSinceMs = null;
     for (const { settle } of inDoubt) settle({ kind: "failed", error, isInDoubt: true });
     for (const { settle } of unsent) settle({ kind: "failed", error, isInDoubt: false });

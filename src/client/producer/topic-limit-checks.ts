@@ -2,9 +2,9 @@
  * Checks records against a topic's settings, so that an invalid record is reported before later records are written.
  */
 import { type CodecName, HEADER_BYTES } from "../../protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.js";
+import { buildBatch, type NewRecord } from "../../protocol/records/build-batch.js";
 import { canDescribeConfigs, configValues } from "../admin/configs.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import type { TopicLeaders } from "../cluster/topic-leaders.js";
 
 /** The default batch limit of Kafka's clients, for users who may not read the topic's settings. */

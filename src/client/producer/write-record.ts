@@ -1,7 +1,7 @@
 /** Produces a single record for an interactive user. */
-import type { NewRecord } from "../../protocol/records/batch-builder.js";
+import type { NewRecord } from "../../protocol/records/build-batch.js";
 import { UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { TopicLeaders } from "../cluster/topic-leaders.js";
 import { missingPartition, topicLimits, violationOf } from "./topic-limit-checks.js";
 import { newProducerId, type Outcome, Producer, type Written } from "./producer.js";

@@ -5,13 +5,13 @@
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { QueueError, type QueueErrorCode } from "./queue-error.js";
 
-export interface Place {
+export interface PartitionRef {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
 }
 
-export const keyOf = ({ topicId, partition }: Omit<Place, "topic">): string => `${topicId} ${partition}`;
+export const keyOf = ({ topicId, partition }: Omit<PartitionRef, "topic">): string => `${topicId} ${partition}`;
 
 /** The protocol codes of the acknowledgement types. `gap` means that the offsets have no record. */
 export const ACKNOWLEDGE = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
@@ -25,11 +25,11 @@ export interface Acknowledgement {
 
 export interface LockOwner {
   /** Called when the lock has an acknowledgement to send. */
-  onAcknowledged(lock: Lock): void;
-  onEnd(lock: Lock): void;
+  onAcknowledged(lock: AcquisitionLock): void;
+  onEnd(lock: AcquisitionLock): void;
 }
 
-export class Lock {
+export class AcquisitionLock {
   acknowledgement: Acknowledgement | null = null;
   /** Whether the client is delaying the release and renewing the lock, because the broker does not support delays. */
   isWithheld = false;
@@ -54,7 +54,7 @@ export class Lock {
   /** @param last inclusive */
   constructor(
     private readonly owner: LockOwner,
-    readonly place: Place,
+    readonly partitionRef: PartitionRef,
     readonly first: number,
     readonly last: number,
   ) {}
@@ -124,6 +124,6 @@ export class Lock {
   }
 
   #name(): string {
-    return `offset ${this.first} of ${this.place.topic}-${this.place.partition}`;
+    return `offset ${this.first} of ${this.partitionRef.topic}-${this.partitionRef.partition}`;
   }
 }

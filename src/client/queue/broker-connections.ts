@@ -9,11 +9,11 @@ import { addressText } from "../../platform/world/host-port-format.js";
 import type { Remote } from "../../platform/world/network.js";
 import { within } from "../../platform/world/promise-timeout.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../cluster/cluster-client.js";
-import type { KafkaClient, ConnectOptions } from "../cluster/single-broker-client.js";
+import type { KafkaClient, ConnectOptions } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { brokerError, connectionError, isPassing } from "./error-messages.js";
-import type { Context } from "./worker-loop-context.js";
+import type { Context } from "./outage-tracker.js";
 import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 
@@ -26,7 +26,7 @@ interface ClientContext extends Pick<Context, "world"> {
   readonly settings: ClientSettings;
 }
 
-export class Brokers {
+export class BrokerConnections {
   readonly cluster: ClusterClient;
 
   constructor(private readonly context: ClientContext) {

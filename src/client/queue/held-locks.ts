@@ -7,16 +7,16 @@ import type { ShareAcknowledgeResponse } from "../../protocol/wire/messages/79-s
 import type { Timer } from "../../platform/world/clock.js";
 import type { Acknowledgements } from "./acknowledgements.js";
 import { type Rejection, rejectionText } from "./error-messages.js";
-import type { Context } from "./worker-loop-context.js";
+import type { Context } from "./outage-tracker.js";
 import type { Delivery } from "./extract-acquired-records.js";
 import { LockedJob } from "./job.js";
-import { keyOf, Lock, type LockOwner, type Place } from "./acquisition-lock.js";
+import { keyOf, AcquisitionLock, type LockOwner, type PartitionRef } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
 
 /** The renewal time and the interval between expiry checks, as fractions of the lock duration. */
 const RENEW_AFTER = 1 / 3;
-const LOOK_EVERY = 1 / 10;
+const CHECK_INTERVAL_FRACTION = 1 / 10;
 
 /**
  * With share.renew.acknowledge.enable=false, a renewal fails with the same code as a lost lock. Only the message
@@ -32,7 +32,7 @@ const NOT_HELD: readonly ErrorName[] = ["INVALID_RECORD_STATE", "INVALID_REQUEST
 
 export interface Fetched {
   readonly job: Job;
-  readonly lock: Lock;
+  readonly lock: AcquisitionLock;
 }
 
 /** The timing of an acquisition or renewal. The lock started between the request and the response. */
@@ -43,7 +43,7 @@ export interface Grant {
 }
 
 export class HeldLocks implements LockOwner {
-  readonly locks = new Set<Lock>();
+  readonly locks = new Set<AcquisitionLock>();
   /** Whether the broker supports delayed releases. If not, the client keeps the lock until the delay has passed. */
   hasDelays = false;
   #lockMs = 0;
@@ -55,7 +55,7 @@ export class HeldLocks implements LockOwner {
     private readonly wake: () => void,
   ) {}
 
-  onAcknowledged(lock: Lock): void {
+  onAcknowledged(lock: AcquisitionLock): void {
     const delayMs = lock.acknowledgement?.delayMs ?? 0;
     if (delayMs > 0 && !this.hasDelays) {
       lock.isWithheld = true;
@@ -72,17 +72,17 @@ export class HeldLocks implements LockOwner {
     for (const lock of this.locks) lock.isWithheld = false;
   }
 
-  onEnd(lock: Lock): void {
+  onEnd(lock: AcquisitionLock): void {
     this.locks.delete(lock);
   }
 
   /**
    * Creates locks for the deliveries and returns the jobs. Gaps are acknowledged and unreadable offsets are released.
    */
-  acquire(place: Place, deliveries: readonly Delivery[], grant: Grant): readonly Fetched[] {
+  acquire(partitionRef: PartitionRef, deliveries: readonly Delivery[], grant: Grant): readonly Fetched[] {
     const [from, to] = [deliveries[0]?.first ?? 0, deliveries.at(-1)?.last ?? -1];
     // Brokers track locks per member, so a late acknowledgement of the old delivery would apply to the new one.
-    for (const old of this.#in(place))
+    for (const old of this.#in(partitionRef))
       if (
         old.last >= from &&
         old.first <= to &&
@@ -90,14 +90,14 @@ export class HeldLocks implements LockOwner {
       )
         old.lose("the job was delivered again");
     return deliveries.flatMap((delivery) => {
-      const lock = new Lock(this, place, delivery.first, delivery.last);
+      const lock = new AcquisitionLock(this, partitionRef, delivery.first, delivery.last);
       this.locks.add(lock);
       this.#extend(lock, grant);
       if (delivery.kind === "record")
         return { lock, job: new LockedJob(lock, delivery.record, delivery.deliveryCount, this.context.settings) };
       void lock.give({ type: delivery.kind === "gap" ? "gap" : "release" });
       if (delivery.kind === "unreadable") {
-        const what = `offsets ${lock.first} to ${lock.last} of ${place.topic}-${place.partition}`;
+        const what = `offsets ${lock.first} to ${lock.last} of ${partitionRef.topic}-${partitionRef.partition}`;
         this.context.warn(new QueueError("corrupt", `${what} cannot be read, and are released: ${delivery.why}`));
       }
       return [];
@@ -111,7 +111,7 @@ export class HeldLocks implements LockOwner {
         partitions.map((one) => [keyOf({ topicId, partition: one.partitionIndex }), one] as const),
       ),
     );
-    const troubles: { readonly place: Place; readonly rejection: Rejection }[] = [];
+    const troubles: { readonly partitionRef: PartitionRef; readonly rejection: Rejection }[] = [];
     for (const [key, locks] of sent.locks) {
       const rejection = results.get(key) ?? { errorCode: -1 };
       const error = errorName(rejection.errorCode);
@@ -130,8 +130,8 @@ export class HeldLocks implements LockOwner {
           lock.goesAlone = false;
         } else if (locks.length === 1) lock.lose("the job is no longer acquired by this worker");
       }
-      const place = locks[0]?.place;
-      if (place !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ place, rejection });
+      const partitionRef = locks[0]?.partitionRef;
+      if (partitionRef !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ partitionRef, rejection });
     }
     return troubles;
   }
@@ -140,9 +140,9 @@ export class HeldLocks implements LockOwner {
    * Drops a partition's locks if its leader changed, because they exist only in the leader's memory.
    * @returns whether the error indicates a leader change
    */
-  loseIfMoved(place: Place, rejection: Rejection): boolean {
+  loseIfMoved(partitionRef: PartitionRef, rejection: Rejection): boolean {
     if (remedyFor(errorName(rejection.errorCode)) !== "find-leader") return false;
-    for (const lock of this.#in(place))
+    for (const lock of this.#in(partitionRef))
       lock.lose(`the partition's leader has changed (${errorName(rejection.errorCode)})`);
     return true;
   }
@@ -151,11 +151,13 @@ export class HeldLocks implements LockOwner {
     for (const lock of [...this.locks]) lock.lose(why);
   }
 
-  #in({ topicId, partition }: Place): readonly Lock[] {
-    return [...this.locks].filter(({ place }) => place.partition === partition && place.topicId === topicId);
+  #in({ topicId, partition }: PartitionRef): readonly AcquisitionLock[] {
+    return [...this.locks].filter(
+      ({ partitionRef }) => partitionRef.partition === partition && partitionRef.topicId === topicId,
+    );
   }
 
-  #extend(lock: Lock, { askedMs, respondedMs, lockMs }: Grant): void {
+  #extend(lock: AcquisitionLock, { askedMs, respondedMs, lockMs }: Grant): void {
     if (lockMs > 0 && lockMs !== this.#lockMs) {
       this.#lockMs = lockMs;
       this.#timer?.cancel();
@@ -163,13 +165,14 @@ export class HeldLocks implements LockOwner {
     }
     lock.renewAtMs = askedMs + this.#lockMs * RENEW_AFTER;
     lock.expiresAtMs = respondedMs + this.#lockMs;
-    this.#timer ??= this.context.world.clock.after(this.#lockMs * LOOK_EVERY, () => this.#look());
+    this.#timer ??= this.context.world.clock.after(this.#lockMs * CHECK_INTERVAL_FRACTION, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     const { clock } = this.context.world;
     const nowMs = clock.nowMs();
-    this.#timer = this.locks.size === 0 ? null : clock.after(this.#lockMs * LOOK_EVERY, () => this.#look());
+    this.#timer =
+      this.locks.size === 0 ? null : clock.after(this.#lockMs * CHECK_INTERVAL_FRACTION, () => this.#check());
     for (const lock of [...this.locks]) expireIfDue(lock, nowMs);
     this.wake();
   }
@@ -179,14 +182,14 @@ export class HeldLocks implements LockOwner {
  * Brokers accept any acknowledgement for a completed record. After the lock has expired, a success may therefore mean
  * that another worker completed the record.
  */
-function confirm(lock: Lock, { askedMs }: Grant): void {
+function confirm(lock: AcquisitionLock, { askedMs }: Grant): void {
   if (askedMs < lock.expiresAtMs) return lock.stored();
   lock.mayBeStored = true;
   lock.lose("the acknowledgement was sent after the lock had expired");
 }
 
 /** A lock whose record is acknowledged does not expire locally: the broker decides. */
-export function expireIfDue(lock: Lock, nowMs: number): void {
+export function expireIfDue(lock: AcquisitionLock, nowMs: number): void {
   if (lock.dueAcknowledgement === null && lock.expiresAtMs <= nowMs)
     lock.lose(
       "the lock was not renewed in time; if jobs block the event loop or renewals are disabled, raise the group's share.record.lock.duration.ms",

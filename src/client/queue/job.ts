@@ -2,7 +2,7 @@
 import { errorMessage, isError } from "../../platform/base/cross-realm-type-checks.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import type { RecordView } from "../../protocol/records/record-reader.js";
-import type { Lock } from "./acquisition-lock.js";
+import type { AcquisitionLock } from "./acquisition-lock.js";
 import { checkedDelay, type LoopSettings, retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
@@ -19,19 +19,19 @@ export class LockedJob implements Job {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: Job["headers"];
-  readonly #lock: Lock;
+  readonly #lock: AcquisitionLock;
   readonly #settings: LoopSettings;
 
   constructor(
-    lock: Lock,
+    lock: AcquisitionLock,
     record: RecordView,
     readonly deliveryCount: number,
     settings: LoopSettings,
   ) {
     this.#settings = settings;
     this.#lock = lock;
-    this.topic = lock.place.topic;
-    this.partition = lock.place.partition;
+    this.topic = lock.partitionRef.topic;
+    this.partition = lock.partitionRef.partition;
     this.offset = record.offset;
     this.timestamp = record.timestamp;
     this.key = bufferOf(record.key);

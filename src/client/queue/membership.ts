@@ -11,8 +11,8 @@ import {
   ShareGroupHeartbeatResponse,
 } from "../../protocol/wire/messages/76-share-group-heartbeat.js";
 import { brokerError, commandText, connectionError, rejectionText } from "./error-messages.js";
-import type { Brokers } from "./broker-connections.js";
-import { type Context, Outage } from "./worker-loop-context.js";
+import type { BrokerConnections } from "./broker-connections.js";
+import { type Context, OutageTracker } from "./outage-tracker.js";
 import { QueueError } from "./queue-error.js";
 
 const REQUEST_MS = 10_000;
@@ -34,7 +34,7 @@ export class Membership {
 
   constructor(
     private readonly context: Context,
-    private readonly brokers: Brokers,
+    private readonly brokers: BrokerConnections,
     private readonly onAssignment: () => void,
   ) {
     this.id = context.world.random.uuid();
@@ -43,7 +43,7 @@ export class Membership {
 
   async run(): Promise<void> {
     const { world, settings } = this.context;
-    const [outage, unassigned] = [new Outage(this.context), new Outage(this.context)];
+    const [outage, unassigned] = [new OutageTracker(this.context), new OutageTracker(this.context)];
     // A member without topics cannot join, and need not.
     while (!this.#isLeaving && (this.#epoch !== JOIN || this.#topics.length > 0)) {
       const topics = this.#topics;

@@ -3,7 +3,7 @@
  * sender (sender.ts).
  */
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
-import { Loop, type LoopHost } from "./worker-loop.js";
+import { WorkerLoop, type LoopHost } from "./worker-loop.js";
 import { newJob } from "./job-to-record.js";
 import { type GivenSettings, loopSettings, NO_GROUP, queueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
@@ -15,7 +15,7 @@ const CLOSED = "this queue is closed: open another one";
 export class ShareQueue implements Queue {
   readonly #settings: GivenSettings;
   readonly #host: LoopHost;
-  readonly #loops = new Set<Loop>();
+  readonly #loops = new Set<WorkerLoop>();
   #sender: Sender | null = null;
   #isClosed = false;
 
@@ -72,12 +72,12 @@ export class ShareQueue implements Queue {
     await Promise.all([...loops, this.#sender?.close()]);
   }
 
-  #loop(topics: string | readonly string[], options: TakeOptions): Loop {
+  #loop(topics: string | readonly string[], options: TakeOptions): WorkerLoop {
     if (this.#isClosed) throw new QueueError("misuse", CLOSED);
     const { group } = this.#settings;
     if (group === null) throw new QueueError("bad-option", NO_GROUP);
     const settings = { ...this.#settings, group, ...loopSettings(topics, options) };
-    const loop = new Loop(this.#host, settings, options.signal);
+    const loop = new WorkerLoop(this.#host, settings, options.signal);
     this.#loops.add(loop);
     void loop.closed.then(() => this.#loops.delete(loop));
     return loop;

@@ -11,8 +11,8 @@ import { maxBytesOf, missingPartition } from "../producer/topic-limit-checks.js"
 import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
 import type { RecordToWrite } from "../producer/write-record.js";
 import { isPassing } from "./error-messages.js";
-import { Brokers } from "./broker-connections.js";
-import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./worker-loop-context.js";
+import { BrokerConnections } from "./broker-connections.js";
+import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./outage-tracker.js";
 import type { LoopHost } from "./worker-loop.js";
 import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
@@ -37,7 +37,7 @@ interface Topic {
 
 export class Sender {
   readonly #world: LoopWorld;
-  readonly #brokers: Brokers;
+  readonly #brokers: BrokerConnections;
   readonly #topics = new Map<string, Topic>();
   #unsentBytes = 0;
   #onDrained: () => void = () => undefined;
@@ -51,7 +51,7 @@ export class Sender {
     private readonly settings: ClientSettings,
   ) {
     this.#world = host.makeWorld((cause) => this.#onFault(toError(cause)));
-    this.#brokers = new Brokers({ world: this.#world, settings });
+    this.#brokers = new BrokerConnections({ world: this.#world, settings });
   }
 
   send(name: string, { partition, key, value, headers = [], timestamp }: RecordToWrite): Promise<Sent> {

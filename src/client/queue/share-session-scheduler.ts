@@ -1,15 +1,15 @@
 /** Keeps a session with the leader of each assigned partition, and lets them take turns at fetching. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { Brokers } from "./broker-connections.js";
-import { type Context, Outage } from "./worker-loop-context.js";
-import type { Demand } from "./prefetch-demand.js";
+import type { BrokerConnections } from "./broker-connections.js";
+import { type Context, OutageTracker } from "./outage-tracker.js";
+import type { Demand } from "./demand.js";
 import type { Fetched } from "./held-locks.js";
-import type { Place } from "./acquisition-lock.js";
+import type { PartitionRef } from "./acquisition-lock.js";
 import { Membership } from "./membership.js";
-import { NewPartitions } from "./skipped-jobs-warning.js";
+import { SkippedJobsWarning } from "./skipped-jobs-warning.js";
 import { QueueError } from "./queue-error.js";
-import { Session, type SessionHost } from "./share-session.js";
+import { ShareSession, type SessionHost } from "./share-session.js";
 import { missingText } from "./startup-checks.js";
 
 /** The minimum interval between metadata lookups. */
@@ -27,12 +27,12 @@ interface Customer {
   readonly deliver: (jobs: readonly Fetched[]) => void;
 }
 
-export class Sessions {
+export class ShareSessionScheduler {
   readonly #membership: Membership;
   readonly #host: SessionHost;
-  readonly #sessions = new Map<number, Session>();
-  readonly #outage: Outage;
-  readonly #newPartitions: NewPartitions;
+  readonly #sessions = new Map<number, ShareSession>();
+  readonly #outage: OutageTracker;
+  readonly #newPartitions: SkippedJobsWarning;
   #isWoken = false;
   #isClosing = false;
   #isStale = false;
@@ -43,11 +43,11 @@ export class Sessions {
 
   constructor(
     private readonly context: Context,
-    private readonly brokers: Brokers,
+    private readonly brokers: BrokerConnections,
     private readonly customer: Customer,
   ) {
-    this.#outage = new Outage(context);
-    this.#newPartitions = new NewPartitions(context, brokers);
+    this.#outage = new OutageTracker(context);
+    this.#newPartitions = new SkippedJobsWarning(context, brokers);
     this.#membership = new Membership(context, brokers, () => this.#route() !== null && this.#suspect());
     this.#host = {
       memberId: this.#membership.id,
@@ -109,12 +109,12 @@ export class Sessions {
   #route(): QueueError | null {
     const { metadata } = this.brokers;
     const names = new Map(this.context.settings.topics.map((name) => [metadata.topic(name)?.id, name]));
-    const places = this.#membership.assignment.flatMap(({ topicId, partitions }) =>
-      partitions.map((partition): Place => ({ topic: names.get(topicId) ?? topicId, topicId, partition })),
+    const partitionRefs = this.#membership.assignment.flatMap(({ topicId, partitions }) =>
+      partitions.map((partition): PartitionRef => ({ topic: names.get(topicId) ?? topicId, topicId, partition })),
     );
-    const led = groupBy(places, ({ topic, partition }) => metadata.leader(topic, partition)?.id ?? -1);
+    const led = groupBy(partitionRefs, ({ topic, partition }) => metadata.leader(topic, partition)?.id ?? -1);
     for (const id of led.keys())
-      if (id >= 0 && !this.#sessions.has(id)) this.#sessions.set(id, new Session(this.context, this.#host, id));
+      if (id >= 0 && !this.#sessions.has(id)) this.#sessions.set(id, new ShareSession(this.context, this.#host, id));
     for (const [id, session] of this.#sessions) session.assign(led.get(id) ?? []);
     this.wake();
     const [lost] = led.get(-1) ?? [];

@@ -19,11 +19,11 @@ import type { Timer } from "../../platform/world/clock.js";
 import type { Remote } from "../../platform/world/network.js";
 import { type Acknowledgements, acknowledgementsOf } from "./acknowledgements.js";
 import { brokerError, connectionError, type Rejection } from "./error-messages.js";
-import type { Brokers } from "./broker-connections.js";
-import { type Context, Outage } from "./worker-loop-context.js";
+import type { BrokerConnections } from "./broker-connections.js";
+import { type Context, OutageTracker } from "./outage-tracker.js";
 import { deliveriesOf } from "./extract-acquired-records.js";
 import { type Fetched, HeldLocks } from "./held-locks.js";
-import { keyOf, type Place } from "./acquisition-lock.js";
+import { keyOf, type PartitionRef } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
 
 const REQUEST_MS = 30_000;
@@ -49,7 +49,7 @@ type Pause = "fetch" | "poll" | "acknowledge";
 
 export interface SessionHost {
   readonly memberId: string;
-  readonly brokers: Brokers;
+  readonly brokers: BrokerConnections;
   readonly isUnsettled: () => boolean;
   /** Signals that a session may have a request to send. */
   readonly wake: () => void;
@@ -58,7 +58,7 @@ export interface SessionHost {
   readonly deliver: (jobs: readonly Fetched[]) => void;
 }
 
-export class Session {
+export class ShareSession {
   readonly held: HeldLocks;
   /** The number of records that the in-flight fetch is expected to return. */
   expected = 0;
@@ -67,16 +67,16 @@ export class Session {
   #isDry = false;
   /** Until this time, an empty response may only mean that the leader is still loading. */
   #loadsUntilMs = -Infinity;
-  #assigned: ReadonlyMap<string, Place> = new Map();
+  #assigned: ReadonlyMap<string, PartitionRef> = new Map();
   /** The partitions in the broker's side of the session. */
-  #subscribed: ReadonlyMap<string, Place> = new Map();
+  #subscribed: ReadonlyMap<string, PartitionRef> = new Map();
   #client: BrokerClient | null = null;
   #epoch = OPEN;
   #running: Promise<void> | null = null;
   #isOverdue = false;
   #hasAcknowledgedLast = false;
   readonly #pauses = new Map<Pause, Timer>();
-  readonly #outage: Outage;
+  readonly #outage: OutageTracker;
 
   constructor(
     private readonly context: Context,
@@ -84,7 +84,7 @@ export class Session {
     private readonly broker: number,
   ) {
     this.held = new HeldLocks(context, host.wake);
-    this.#outage = new Outage(context);
+    this.#outage = new OutageTracker(context);
   }
 
   /** Whether the next fetch will probably return no records. */
@@ -93,10 +93,10 @@ export class Session {
   }
 
   /** Sets the partitions to fetch. Locks on a removed partition remain valid, and are still acknowledged. */
-  assign(places: readonly Place[]): void {
+  assign(partitionRefs: readonly PartitionRef[]): void {
     const before = this.#assigned;
-    this.#assigned = new Map(places.map((one) => [keyOf(one), one]));
-    if (places.some((one) => !before.has(keyOf(one)))) {
+    this.#assigned = new Map(partitionRefs.map((one) => [keyOf(one), one]));
+    if (partitionRefs.some((one) => !before.has(keyOf(one)))) {
       if (this.host.isUnsettled()) this.#loadsUntilMs = this.context.world.clock.nowMs() + LOAD_MS;
       this.#pause("fetch", 0);
       this.#pause("poll", 0);
@@ -171,7 +171,7 @@ export class Session {
     const [assigned, subscribed] = [this.#assigned, this.#subscribed];
     const missing = (from: typeof assigned, other: typeof assigned) =>
       groupBy(
-        [...from].flatMap(([key, place]) => (other.has(key) ? [] : [place])),
+        [...from].flatMap(([key, partitionRef]) => (other.has(key) ? [] : [partitionRef])),
         ({ topicId }) => topicId,
       );
     const waits = this.#isDry && this.held.locks.size === 0;
@@ -185,13 +185,13 @@ export class Session {
       batchSize: wanted,
       shareAcquireMode: RECORD_LIMIT,
       asksDelays: true,
-      topics: [...missing(assigned, subscribed)].map(([topicId, places]) => ({
+      topics: [...missing(assigned, subscribed)].map(([topicId, partitionRefs]) => ({
         topicId,
-        partitions: places.map(({ partition }) => ({ partitionIndex: partition, acknowledgementBatches: [] })),
+        partitions: partitionRefs.map(({ partition }) => ({ partitionIndex: partition, acknowledgementBatches: [] })),
       })),
-      forgottenTopicsData: [...missing(subscribed, assigned)].map(([topicId, places]) => ({
+      forgottenTopicsData: [...missing(subscribed, assigned)].map(([topicId, partitionRefs]) => ({
         topicId,
-        partitions: places.map(({ partition }) => partition),
+        partitions: partitionRefs.map(({ partition }) => partition),
       })),
     });
     this.#advance(response);
@@ -203,12 +203,12 @@ export class Session {
     for (const { topicId, partitions } of response.responses)
       for (const one of partitions) {
         const key = keyOf({ topicId, partition: one.partitionIndex });
-        const place = assigned.get(key) ?? subscribed.get(key);
-        if (place === undefined) continue;
-        if (one.errorCode !== 0) pauseMs = this.#onPartitionError(place, one);
+        const partitionRef = assigned.get(key) ?? subscribed.get(key);
+        if (partitionRef === undefined) continue;
+        if (one.errorCode !== 0) pauseMs = this.#onPartitionError(partitionRef, one);
         if (one.acquiredRecords.length === 0) continue;
         [this.#isDry, this.#loadsUntilMs] = [false, -Infinity];
-        this.host.deliver(this.held.acquire(place, deliveriesOf(one.records, one.acquiredRecords), grant));
+        this.host.deliver(this.held.acquire(partitionRef, deliveriesOf(one.records, one.acquiredRecords), grant));
       }
     if (pauseMs === null) this.#outage.end();
     if (!this.#isDry) return;
@@ -243,7 +243,8 @@ export class Session {
       });
     const grant = { askedMs, respondedMs: clock.nowMs(), lockMs: response.acquisitionLockTimeoutMs };
     const troubles = this.held.acknowledged(sent, response, grant);
-    for (const { place, rejection } of troubles) this.#pause("acknowledge", this.#onPartitionError(place, rejection));
+    for (const { partitionRef, rejection } of troubles)
+      this.#pause("acknowledge", this.#onPartitionError(partitionRef, rejection));
     if (troubles.length === 0) this.#outage.end();
   }
 
@@ -258,9 +259,9 @@ export class Session {
   }
 
   /** Handles a partition error. @returns the backoff in ms */
-  #onPartitionError(place: Place, rejection: Rejection): number {
-    if (this.held.loseIfMoved(place, rejection)) this.host.suspect();
-    return this.#outage.failed(brokerError(rejection, this.context.settings, [place.topic]));
+  #onPartitionError(partitionRef: PartitionRef, rejection: Rejection): number {
+    if (this.held.loseIfMoved(partitionRef, rejection)) this.host.suspect();
+    return this.#outage.failed(brokerError(rejection, this.context.settings, [partitionRef.topic]));
   }
 
   #reset(error: QueueError): void {

@@ -7,8 +7,8 @@
 import { quoted } from "../../platform/format/shell-quoting.js";
 import { fetchStartOffsets } from "../admin/share-groups.js";
 import { SHORT } from "../cluster/retry.js";
-import type { Brokers } from "./broker-connections.js";
-import type { Context } from "./worker-loop-context.js";
+import type { BrokerConnections } from "./broker-connections.js";
+import type { Context } from "./outage-tracker.js";
 import type { Fetched } from "./held-locks.js";
 import { QueueError } from "./queue-error.js";
 import { RESET, startSetting } from "./startup-checks.js";
@@ -33,7 +33,7 @@ function noteOffset({ lowest }: Change, partition: number, offset: number): void
   if (offset < (lowest.get(partition) ?? 0)) lowest.set(partition, offset);
 }
 
-export class NewPartitions {
+export class SkippedJobsWarning {
   /** Partition counts by topic id, because stale metadata may still report an earlier topic with the same name. */
   readonly #counts = new Map<string, number>();
   readonly #unreported = new Set<Change>();
@@ -41,7 +41,7 @@ export class NewPartitions {
   /** @param brokers must already have the topics' metadata */
   constructor(
     private readonly context: Context,
-    private readonly brokers: Brokers,
+    private readonly brokers: BrokerConnections,
   ) {
     this.#changes();
   }
@@ -56,7 +56,7 @@ export class NewPartitions {
   noteDelivered(jobs: readonly Fetched[]): void {
     for (const change of this.#unreported)
       for (const { lock } of jobs)
-        if (lock.place.topicId === change.topicId) noteOffset(change, lock.place.partition, lock.first);
+        if (lock.partitionRef.topicId === change.topicId) noteOffset(change, lock.partitionRef.partition, lock.first);
   }
 
   /** Reports the changes that are still being counted. */

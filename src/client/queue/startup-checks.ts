@@ -21,23 +21,23 @@ import {
   type Rejection,
   rejectionText,
 } from "./error-messages.js";
-import type { Brokers } from "./broker-connections.js";
-import { type Context, Outage } from "./worker-loop-context.js";
+import type { BrokerConnections } from "./broker-connections.js";
+import { type Context, OutageTracker } from "./outage-tracker.js";
 import { QueueError } from "./queue-error.js";
 
 /** The first ShareFetch version with lock renewal and a strict record limit. */
 const RENEWS_SINCE = 2;
 /** How long a new topic or setting may be unknown to some brokers. */
 export const NEWS_MS = 2_000;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 const GROUP_RESOURCE = 32;
 export const RESET = "share.auto.offset.reset";
 
 /** @throws QueueError */
-export async function prepare(context: Context, brokers: Brokers): Promise<void> {
+export async function prepare(context: Context, brokers: BrokerConnections): Promise<void> {
   const { world, settings } = context;
   const untilMs = world.clock.nowMs() + settings.connectTimeoutMs;
-  const outage = new Outage(context);
+  const outage = new OutageTracker(context);
   await initCodecs();
   for (;;) {
     try {
@@ -53,10 +53,10 @@ export async function prepare(context: Context, brokers: Brokers): Promise<void>
 export const missingText = (topic: string): string =>
   `topic ${topic} does not exist; ${commandText("topics create", topic)} creates it`;
 
-async function findTopics({ world: { clock }, settings }: Context, brokers: Brokers): Promise<void> {
+async function findTopics({ world: { clock }, settings }: Context, brokers: BrokerConnections): Promise<void> {
   const version = await brokers.lookUp((client) => Promise.resolve(client.versions.newest(ShareFetchRequest)));
   if ((version ?? 0) < RENEWS_SINCE) throw new QueueError("unsupported", NO_SHARE_GROUPS);
-  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(5 * LOOK_MS)) {
+  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(5 * POLL_MS)) {
     const [missing] = await brokers.refresh(settings);
     if (missing === undefined) return;
     if (clock.nowMs() >= untilMs) throw new QueueError("unknown-topic", missingText(missing));
@@ -67,7 +67,7 @@ async function findTopics({ world: { clock }, settings }: Context, brokers: Brok
  * Sets `share.auto.offset.reset` and waits until every broker has applied it, because a leader reads it only at the
  * group's first fetch.
  */
-async function setStart(context: Context, brokers: Brokers): Promise<void> {
+async function setStart(context: Context, brokers: BrokerConnections): Promise<void> {
   const { world, settings } = context;
   const { group, from } = settings;
   if (from === null) return;
@@ -85,7 +85,7 @@ async function setStart(context: Context, brokers: Brokers): Promise<void> {
     let client: BrokerClient | null = null;
     try {
       client = await brokers.open(address, NEWS_MS);
-      for (const untilMs = world.clock.nowMs() + NEWS_MS; !(await isSet(client)); await world.clock.sleep(LOOK_MS))
+      for (const untilMs = world.clock.nowMs() + NEWS_MS; !(await isSet(client)); await world.clock.sleep(POLL_MS))
         if (world.clock.nowMs() >= untilMs)
           throw new QueueError("unreachable", `a broker has not applied the new ${RESET} yet`);
     } catch (error) {

@@ -3,7 +3,7 @@
  *
  * 1. startup-checks.ts checks the cluster, and membership.ts joins the group.
  * 2. share-session-scheduler.ts keeps a share session (share-session.ts) with each leader, and fetches as many jobs as
- *    prefetch-demand.ts computes.
+ *    demand.ts computes.
  * 3. extract-acquired-records.ts extracts the jobs, which wait until `next` returns them.
  * 4. acquisition-lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
  *
@@ -12,14 +12,14 @@
 import { toError } from "../../platform/base/cross-realm-type-checks.js";
 import type { Timer } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import { Brokers } from "./broker-connections.js";
-import type { Context, LoopWorld } from "./worker-loop-context.js";
-import { type Demand, demandOf, Pace } from "./prefetch-demand.js";
+import { BrokerConnections } from "./broker-connections.js";
+import type { Context, LoopWorld } from "./outage-tracker.js";
+import { type Demand, demandOf, ProcessingRate } from "./demand.js";
 import { expireIfDue, type Fetched } from "./held-locks.js";
-import type { Lock } from "./acquisition-lock.js";
+import type { AcquisitionLock } from "./acquisition-lock.js";
 import { retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
-import { Sessions } from "./share-session-scheduler.js";
+import { ShareSessionScheduler } from "./share-session-scheduler.js";
 import { prepare } from "./startup-checks.js";
 import type { Job } from "./types.js";
 
@@ -27,7 +27,7 @@ import type { Job } from "./types.js";
 const CLOSE_MS = 5_000;
 /** A prefetched job that has not started within this time is released to other workers. */
 const WAITS_MAX_MS = 5_000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const END = { done: true, value: undefined } as const;
 
 export interface LoopHost {
@@ -41,14 +41,14 @@ interface Taker {
   readonly reject: (error: Error) => void;
 }
 
-export class Loop implements AsyncIterableIterator<Job> {
+export class WorkerLoop implements AsyncIterableIterator<Job> {
   #state: "new" | "open" | "draining" | "closing" | "closed" = "new";
   #world: LoopWorld | null = null;
-  #sessions: Sessions | null = null;
-  readonly #waiting = new Map<Lock, { readonly job: Job; readonly sinceMs: number }>();
-  readonly #running = new Set<Lock>();
+  #sessions: ShareSessionScheduler | null = null;
+  readonly #waiting = new Map<AcquisitionLock, { readonly job: Job; readonly sinceMs: number }>();
+  readonly #running = new Set<AcquisitionLock>();
   readonly #takers: Taker[] = [];
-  #pace = new Pace();
+  #pace = new ProcessingRate();
   /** The timer that releases stale prefetched jobs. It runs only while there are prefetched jobs. */
   #giveBack: Timer | null = null;
   /** The error that ended the loop. `next` throws it once. */
@@ -112,13 +112,13 @@ export class Loop implements AsyncIterableIterator<Job> {
       this.#end();
     }));
     const context = { world, settings: this.settings, warn: this.host.warn, fail: this.#fail };
-    const brokers = new Brokers(context);
+    const brokers = new BrokerConnections(context);
     const customer = {
       demand: () => this.#demand(),
       deliver: (jobs: readonly Fetched[]) => this.#receive(world, jobs),
     };
     const join = () => {
-      if (this.#state === "open") this.#sessions = new Sessions(context, brokers, customer);
+      if (this.#state === "open") this.#sessions = new ShareSessionScheduler(context, brokers, customer);
     };
     world.own(
       prepare(context, brokers).then(join, (error: unknown) => this.#fail(toError(error))),
@@ -173,7 +173,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     this.#giveBack = null;
     for (const [lock, { job, sinceMs }] of [...this.#waiting]) {
       if (job.deliveryCount > 1 || clock.nowMs() - sinceMs < WAITS_MAX_MS) continue;
-      this.#pace = new Pace(); // Reset the estimate, or this worker would prefetch the job again.
+      this.#pace = new ProcessingRate(); // Reset the estimate, or this worker would prefetch the job again.
       lock.revoke("closed", "the prefetched job waited too long for a free worker");
     }
     this.#serve();
@@ -194,11 +194,11 @@ export class Loop implements AsyncIterableIterator<Job> {
       if (lock.isOpen) this.#handOut(this.#world, lock, job);
     }
     const world = this.#world;
-    if (this.#waiting.size > 0) this.#giveBack ??= world.clock.after(LOOK_MS, () => this.#giveBackWaiting(world));
+    if (this.#waiting.size > 0) this.#giveBack ??= world.clock.after(POLL_MS, () => this.#giveBackWaiting(world));
     this.#sessions?.wake();
   }
 
-  #handOut({ clock }: LoopWorld, lock: Lock, job: Job): void {
+  #handOut({ clock }: LoopWorld, lock: AcquisitionLock, job: Job): void {
     const { jobTimeoutMs } = this.settings;
     const beganMs = clock.nowMs();
     const timeOut = () => {

@@ -3,7 +3,7 @@ import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/regi
 import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/schema-registry-tunnel-api.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { Retriable, UserError } from "../cluster/errors.js";
-import type { KafkaClient } from "../cluster/single-broker-client.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
 import { SHORT } from "../cluster/retry.js";
 import type { RegistryTransport } from "./transport.js";
 

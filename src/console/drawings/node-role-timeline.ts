@@ -161,15 +161,15 @@ function faultRows({ faults = [], fromMs, untilMs }: TimeLine, x: (ms: number) =
       const free = ends.findIndex((end) => end <= fault.fromMs);
       const row = free >= 0 ? free : Math.min(ends.length, FAULT_ROWS_MAX - 1);
       ends[row] = Math.max(ends[row] ?? -Infinity, fault.untilMs);
-      const place = { x: x(fault.fromMs), y: TOP + row * FAULT_ROW + 1, height: FAULT_ROW - 3 };
-      const width = Math.max(2, x(fault.untilMs) - place.x);
+      const bounds = { x: x(fault.fromMs), y: TOP + row * FAULT_ROW + 1, height: FAULT_ROW - 3 };
+      const width = Math.max(2, x(fault.untilMs) - bounds.x);
       const label = [fault.label, fault.label.split(":")[0] ?? ""].find((one) => textWidth(one) + 4 <= width);
       return shape(
         "g",
         { class: "plate harm" },
         shape("title", {}, fault.label),
-        box({ ...place, width }, "ground"),
-        label === undefined ? [] : text({ x: place.x + width / 2, y: place.y + 13 }, "middle", label),
+        box({ ...bounds, width }, "ground"),
+        label === undefined ? [] : text({ x: bounds.x + width / 2, y: bounds.y + 13 }, "middle", label),
       );
     });
   const name = shapes.length === 0 ? [] : text({ x: 0, y: TOP + 14 }, "faint", "faults");

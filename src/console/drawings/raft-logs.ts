@@ -116,12 +116,12 @@ function nodeRow({ id, absence, state }: RaftNode, window: Window, y: number): S
 }
 
 function entry({ x, y }: Point, size: number, kind: string, label: string, isRound = false): Shapes {
-  const place = { x: x - size / 2, y: y - size / 2, width: size, height: size };
+  const bounds = { x: x - size / 2, y: y - size / 2, width: size, height: size };
   const shown = label.length > 3 ? `\u2026${label.slice(-2)}` : label;
   return shape(
     "g",
     { class: `entry ${kind}` },
-    box(place, "body", isRound ? size / 2 : 3),
+    box(bounds, "body", isRound ? size / 2 : 3),
     label === "" ? [] : text({ x, y: y + 4 }, label.length > 2 ? "middle tiny" : "middle", shown),
   );
 }

@@ -33,8 +33,8 @@ const KEYS: readonly Key[] = [
 
 export function raftNodes(moment: RaftMoment): Picture {
   const nodes = moment.nodes.slice(0, DRAWN_MAX);
-  const { places, width, height } = ring(nodes.length);
-  const at = (id: number | null | undefined) => places[nodes.findIndex((one) => one.id === id)];
+  const { positions, width, height } = ring(nodes.length);
+  const at = (id: number | null | undefined) => positions[nodes.findIndex((one) => one.id === id)];
   const newest = Math.max(0, ...nodes.map(({ state }) => state?.term ?? 0));
   const votes = nodes.map(({ id, state }): Shapes => {
     const [from, to] = [at(id), at(state?.votedFor)];
@@ -57,12 +57,12 @@ export function raftNodes(moment: RaftMoment): Picture {
     entries,
     votes,
     cuts,
-    nodes.map((node, i) => disc(node, places[i] ?? { x: 0, y: 0 })),
+    nodes.map((node, i) => disc(node, positions[i] ?? { x: 0, y: 0 })),
     keys.shapes,
   ]);
 }
 
-function ring(count: number): { places: readonly Point[]; width: number; height: number } {
+function ring(count: number): { positions: readonly Point[]; width: number; height: number } {
   const radius = count < 2 ? 0 : count === 3 ? 132 : Math.max(120, 78 / Math.sin(Math.PI / count));
   const around = Array.from({ length: count }, (_, i) => {
     const angle = (2 * Math.PI * i) / count - (count === 2 ? Math.PI / 2 : 0);
@@ -70,8 +70,8 @@ function ring(count: number): { places: readonly Point[]; width: number; height:
   });
   const width = Math.max(MIN_WIDTH, ...around.map(({ x }) => 2 * (x + RADIUS + 8)));
   const [top, bottom] = [Math.min(0, ...around.map(({ y }) => y)), Math.max(0, ...around.map(({ y }) => y))];
-  const places = around.map(({ x, y }) => ({ x: x + width / 2, y: y - top + MARGIN }));
-  return { places, width, height: bottom - top + 2 * MARGIN };
+  const positions = around.map(({ x, y }) => ({ x: x + width / 2, y: y - top + MARGIN }));
+  return { positions, width, height: bottom - top + 2 * MARGIN };
 }
 
 function disc({ id, absence, state, isVoter }: RaftNode, at: Point): Shapes {

@@ -22,22 +22,22 @@ export function roleHistoriesOf(frames: readonly Frame[]): readonly Lane[] {
  * earlier history, and is shown as unknown between the two polls and as absent from this poll on.
  * @param before the result for the previous poll
  */
-export function withLook(before: Pick<QuorumView, "atMs" | "lanes"> | null, look: QuorumView): QuorumView {
-  const lanes = (look.moment === null ? [] : rolesOf(look.moment)).map(({ id, role }): Lane => {
+export function withLatestView(before: Pick<QuorumView, "atMs" | "lanes"> | null, latest: QuorumView): QuorumView {
+  const lanes = (latest.moment === null ? [] : rolesOf(latest.moment)).map(({ id, role }): Lane => {
     const known = before?.lanes.find((one) => one.id === id)?.spans ?? [];
-    const told = look.lanes.find((one) => one.id === id)?.spans ?? [];
+    const told = latest.lanes.find((one) => one.id === id)?.spans ?? [];
     const sinceMs = told[0]?.fromMs;
     if (sinceMs !== undefined)
       return { id, spans: [...known.filter(({ fromMs }) => fromMs < sinceMs), ...told].slice(-SPANS_MAX) };
     if (known.at(-1)?.role === role) return { id, spans: known };
     const gap: Span = { fromMs: Math.max(before?.atMs ?? 0, known.at(-1)?.fromMs ?? 0), role: "unknown", term: 0 };
-    const now: Span = { fromMs: Math.max(look.atMs, gap.fromMs), role, term: 0 };
+    const now: Span = { fromMs: Math.max(latest.atMs, gap.fromMs), role, term: 0 };
     return {
       id,
       spans: [...known, ...(known.length === 0 ? [] : [gap]), ...(role === "unknown" ? [] : [now])].slice(-SPANS_MAX),
     };
   });
-  return { ...look, lanes };
+  return { ...latest, lanes };
 }
 
 function isSame(a: Omit<Span, "fromMs"> | undefined, b: Omit<Span, "fromMs">): boolean {

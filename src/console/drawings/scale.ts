@@ -13,13 +13,13 @@ export interface Ends {
 }
 
 /** Returns a linear scale that starts at 0. */
-export function linear(max: number, place: Ends): Scale {
+export function linear(max: number, range: Ends): Scale {
   assert(max >= 0, "a linear scale is not negative");
   const step = roundStep(max / 4);
   const count = Math.max(1, Math.ceil(max / step - 1e-9));
   const top = step * count;
   return {
-    at: (value) => place.from + ((place.to - place.from) * value) / top,
+    at: (value) => range.from + ((range.to - range.from) * value) / top,
     ticks: Array.from({ length: count + 1 }, (_, i) => i * step),
   };
 }
@@ -33,14 +33,14 @@ export function roundStep(min: number): number {
 }
 
 /** Returns a log scale whose bounds are 1, 2 or 5 times a power of ten. Values of 0 or less map to the lower bound. */
-export function logarithmic(values: readonly number[], place: Ends): Scale {
+export function logarithmic(values: readonly number[], range: Ends): Scale {
   const positive = values.filter((value) => value > 0);
   const ladder = rungs(Math.min(...positive), Math.max(...positive));
   const [bottom = 1, top = 10] = [ladder[0], ladder[ladder.length - 1]];
-  const perFactor = (place.to - place.from) / Math.log(top / bottom);
+  const perFactor = (range.to - range.from) / Math.log(top / bottom);
   const tens = ladder.filter((rung) => Number.isInteger(Math.round(Math.log10(rung) * 1e6) / 1e6));
   return {
-    at: (value) => place.from + perFactor * Math.log(Math.max(value, bottom) / bottom),
+    at: (value) => range.from + perFactor * Math.log(Math.max(value, bottom) / bottom),
     ticks: ladder.length <= MAX_TICKS ? ladder : tens,
   };
 }

@@ -2,11 +2,11 @@
  * The console's API. It connects to the cluster as a client with the browser user's credentials, so the brokers' ACLs
  * determine what each user can see and change.
  *
- *   call ──▶ sessions.ts ──▶ per-user-connections.ts ──▶ a route of route-table.ts ──▶ responses.ts
+ *   call ──▶ sessions.ts ──▶ user-connections.ts ──▶ a route of route-table.ts ──▶ responses.ts
  */
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import type { SessionView } from "../../protocol/reports/console-session.js";
-import { AttemptLog } from "../../protocol/security/sasl/failure-log-limiter.js";
+import { FailedAttemptLog } from "../../protocol/security/sasl/failed-attempt-log.js";
 import { BadCredentials, Retriable, traceOf, UsageError, UserError } from "../../client/cluster/errors.js";
 import { VERSION } from "../../client/connection/version.js";
 import {
@@ -18,10 +18,10 @@ import {
   failure,
   type LogLine,
 } from "../../node/console/worker-message-types.js";
-import { Account } from "./per-user-connections.js";
-import { type ClientWorld, Dialler } from "./broker-connection-options.js";
+import { UserConnections } from "./user-connections.js";
+import { type ClientWorld, BrokerDialer } from "./broker-dialer.js";
 import { hostRuleError, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
-import { Query } from "./query-parameters.js";
+import { QueryParameters } from "./query-parameters.js";
 import { errorResponse, HttpError, viewResponse } from "./responses.js";
 import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route-types.js";
 import { Sessions } from "./sessions.js";
@@ -39,11 +39,11 @@ const NOT_LOCAL =
 
 export class ConsoleApi implements Api {
   readonly sessions: Sessions;
-  readonly #dialler: Dialler;
+  readonly #dialler: BrokerDialer;
   /** The shared anonymous account, or null if the cluster requires authentication. */
-  readonly #anonymous: Account | null;
+  readonly #anonymous: UserConnections | null;
   readonly #limits = new LoginLimits();
-  readonly #lines = new AttemptLog();
+  readonly #lines = new FailedAttemptLog();
   #running = 0;
 
   constructor(
@@ -53,8 +53,8 @@ export class ConsoleApi implements Api {
     readonly log: (line: LogLine) => void,
   ) {
     this.sessions = new Sessions(world);
-    this.#dialler = new Dialler(world);
-    this.#anonymous = settings.mechanisms.length === 0 ? new Account(this.#dialler, null, null) : null;
+    this.#dialler = new BrokerDialer(world);
+    this.#anonymous = settings.mechanisms.length === 0 ? new UserConnections(this.#dialler, null, null) : null;
   }
 
   async call(call: ApiCall, gone: AbortSignal): Promise<ApiResponse> {
@@ -77,7 +77,7 @@ export class ConsoleApi implements Api {
     this.#anonymous?.close();
   }
 
-  async #respond(call: ApiCall, account: Account | null, gone: AbortSignal): Promise<ApiResponse> {
+  async #respond(call: ApiCall, account: UserConnections | null, gone: AbortSignal): Promise<ApiResponse> {
     const { method, name } = call;
     if (method === "GET" && name === "session") return this.#session(call, account);
     if (method === "POST" && name === "login") return this.#logIn(call);
@@ -90,7 +90,7 @@ export class ConsoleApi implements Api {
     return viewResponse(fixed ?? (await this.#route(call, account, gone)), call);
   }
 
-  #route(call: ApiCall, account: Account, gone: AbortSignal): Promise<object> {
+  #route(call: ApiCall, account: UserConnections, gone: AbortSignal): Promise<object> {
     const { method, name } = call;
     const route = own(this.routes, name);
     if (route === undefined) throw new NotFound("no such route; if the node was upgraded, load the page again");
@@ -101,7 +101,7 @@ export class ConsoleApi implements Api {
       account.share(key, gone, (abort) => this.#limited(account, () => account.run(cluster, work, abort)));
     const { get, post, read } = route;
     if (method === "GET" && get !== undefined) {
-      const query = new Query(new URLSearchParams(call.query));
+      const query = new QueryParameters(new URLSearchParams(call.query));
       return view(`${name}?${call.query}`, (common) => get({ ...common, query }));
     }
     if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, { ...route, post });
@@ -113,7 +113,7 @@ export class ConsoleApi implements Api {
   /** Runs a change to completion even if the browser disconnects, so that it is not left partly applied. */
   async #change(
     call: ApiCall,
-    account: Account,
+    account: UserConnections,
     cluster: ClusterAccess,
     { post, logged, administers = false }: Route & Required<Pick<Route, "post">>,
   ): Promise<object> {
@@ -166,7 +166,7 @@ export class ConsoleApi implements Api {
     return { ...this.#session(call, account), session: this.sessions.open(account) };
   }
 
-  #session(call: ApiCall, account: Account | null): ApiResponse {
+  #session(call: ApiCall, account: UserConnections | null): ApiResponse {
     const { allowsChanges, hasCluster } = this.settings;
     const view: SessionView = {
       needsLogin: account === null,
@@ -188,7 +188,7 @@ export class ConsoleApi implements Api {
     return cluster;
   }
 
-  async #limited<T>(account: Account | null, run: () => Promise<T>): Promise<T> {
+  async #limited<T>(account: UserConnections | null, run: () => Promise<T>): Promise<T> {
     const isGreedy = account?.user != null && account.running >= CALLS_MAX.perUser;
     if (isGreedy || this.#running >= CALLS_MAX.all)
       throw new HttpError(429, "too many concurrent requests: close some console tabs", 1_000);
@@ -208,7 +208,8 @@ export class ConsoleApi implements Api {
   }
 }
 
-const mayAdminister = (call: ApiCall, account: Account | null): boolean => account?.user != null || call.isLocal;
+const mayAdminister = (call: ApiCall, account: UserConnections | null): boolean =>
+  account?.user != null || call.isLocal;
 
 function own<T>(table: { readonly [name: string]: T }, name: string): T | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;

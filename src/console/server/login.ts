@@ -4,8 +4,8 @@ import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { nullOnError, BadCredentials, UsageError } from "../../client/cluster/errors.js";
 import type { ApiSettings, ClusterAccess } from "../../node/console/worker-message-types.js";
-import { Account } from "./per-user-connections.js";
-import type { Dialler } from "./broker-connection-options.js";
+import { UserConnections } from "./user-connections.js";
+import type { BrokerDialer } from "./broker-dialer.js";
 import { HttpError } from "./responses.js";
 import type { ChangeCall } from "./route-types.js";
 
@@ -48,15 +48,15 @@ export function readLogin(body: ChangeCall["body"], settings: ApiSettings): Logi
  * @throws Retriable
  */
 export async function logIn(
-  dialler: Dialler,
+  dialler: BrokerDialer,
   cluster: ClusterAccess,
   settings: ApiSettings,
   request: LoginRequest,
-): Promise<Account | null> {
+): Promise<UserConnections | null> {
   const user = "user" in request ? request.user : subjectOf(request.token, settings.subjectClaim);
   if (user === null) return null;
   for (const login of loginsFor(request, settings)) {
-    const account = new Account(dialler, user, login);
+    const account = new UserConnections(dialler, user, login);
     const accepted = account.run(cluster, () => Promise.resolve(account));
     if ((await nullOnError(accepted, BadCredentials)) !== null) return account;
   }

@@ -4,7 +4,7 @@
  */
 import { addressText } from "../../platform/world/host-port-format.js";
 import type { Applied, Preview } from "../../protocol/reports/console-change-forms.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { aimedAt } from "../../tools/common/suggested-commands.js";
 import { type Body, required } from "./json-body-fields.js";
 import type { Route, Routes } from "./route-types.js";

@@ -3,7 +3,7 @@ import type { ListQuery, Span } from "../../protocol/reports/common-view-types.j
 import { UsageError } from "../../client/cluster/errors.js";
 import { PAGE_ROWS } from "../../tools/console-views/paging.js";
 
-export class Query {
+export class QueryParameters {
   constructor(readonly values: URLSearchParams) {}
 
   text(name: string): string | null {

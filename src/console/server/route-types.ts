@@ -6,8 +6,8 @@
  * UnknownGroup and NotFound 404, Retriable 503, any other UserError 422. Any other error is a bug and yields 500.
  */
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
-import type { Query } from "./query-parameters.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { QueryParameters } from "./query-parameters.js";
 
 export interface Call {
   /**
@@ -30,7 +30,7 @@ export interface Call {
 }
 
 export interface ViewCall extends Call {
-  readonly query: Query;
+  readonly query: QueryParameters;
 }
 
 export interface ChangeCall extends Call {

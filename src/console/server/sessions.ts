@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { sameText } from "../../protocol/security/constant-time-compare.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
-import type { Account } from "./per-user-connections.js";
-import type { ClientWorld } from "./broker-connection-options.js";
+import type { UserConnections } from "./user-connections.js";
+import type { ClientWorld } from "./broker-dialer.js";
 
 export const SESSION_IDLE_MS = 2 * 3_600_000;
 export const SESSION_MAX_MS = 12 * 3_600_000;
@@ -12,7 +12,7 @@ export const SESSIONS_MAX = { all: 1_000, perUser: 20 };
 const TOKEN_BYTES = 32;
 
 interface Session {
-  readonly account: Account;
+  readonly account: UserConnections;
   readonly beganMs: number;
   readonly usedMs: number;
 }
@@ -33,7 +33,7 @@ export class Sessions {
    * @param made the newly authenticated account, which is closed if one with the same credentials already exists
    * @returns the session token
    */
-  open(made: Account): string {
+  open(made: UserConnections): string {
     const { clock, random } = this.world;
     this.count();
     const own = [...this.#all.values()].filter(({ account }) => account.user === made.user);
@@ -47,7 +47,7 @@ export class Sessions {
     return token;
   }
 
-  use(token: string | null): Account | null {
+  use(token: string | null): UserConnections | null {
     const key = hashOf(token ?? "");
     const session = this.#all.get(key);
     if (session === undefined) return null;
@@ -63,7 +63,7 @@ export class Sessions {
   }
 
   /** Closes the account's sessions, or all sessions if no account is given. */
-  closeAll(account?: Account): void {
+  closeAll(account?: UserConnections): void {
     this.#end((session) => account === undefined || session.account === account);
   }
 
@@ -73,7 +73,7 @@ export class Sessions {
   }
 
   #end(isOver: (session: Session) => boolean): void {
-    const unused = new Set<Account>();
+    const unused = new Set<UserConnections>();
     for (const [key, session] of this.#all) if (isOver(session) && this.#all.delete(key)) unused.add(session.account);
     for (const { account } of this.#all.values()) unused.delete(account);
     for (const account of unused) account.close();

@@ -1,10 +1,10 @@
 /**
- * The console's worker thread, started by node/console/worker-thread-manager.ts. A failure stops only this thread, not
+ * The console's worker thread, started by node/console/api-thread.ts. A failure stops only this thread, not
  * the node.
  */
 import "../../platform/host/process/launch.js";
 import type { ApiSettings } from "../../node/console/worker-message-types.js";
-import type { NumberedCall } from "../../node/console/worker-thread-manager.js";
+import type { NumberedCall } from "../../node/console/api-thread.js";
 import { makeClientWorld } from "../../platform/host/client-library-runtime.js";
 import { threadSide, type ThreadSide } from "../../platform/host/threads/thread.js";
 import { ConsoleApi } from "./api.js";

@@ -6,7 +6,7 @@
  *   broker ──session──▶ decide(newest image) ──records──▶ decision log ──commit──▶ replay ──▶ feed ──▶ brokers
  */
 import type { Logger } from "../../platform/world/logger.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { ImageChanges } from "../metadata/image-interfaces.js";
 import type { DecideContext } from "./decide/context.js";
@@ -14,7 +14,7 @@ import { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { FeatureUpgrade } from "./lifecycle/feature-upgrade.js";
 import { LeaderRebalance, type RebalanceSettings } from "./lifecycle/leader-rebalance.js";
 import { LogComparisons } from "./lifecycle/log-comparisons.js";
-import { BrokerSessions, type SessionHost, type SessionParts } from "./broker-session-server.js";
+import { BrokerSessionServer, type SessionHost, type SessionParts } from "./broker-session-server.js";
 import { ShutdownQueue, type StopFacts } from "./shutdown/shutdown-queue.js";
 
 export interface ActiveControllerParts {
@@ -34,7 +34,7 @@ export interface ActiveControllerParts {
 const BLOCK_PARTITIONS = 1_500;
 
 export class ActiveController {
-  readonly sessions: BrokerSessions;
+  readonly sessions: BrokerSessionServer;
   readonly lifecycle: BrokerLifecycle;
   /** Approves controlled shutdowns. */
   readonly stops: ShutdownQueue;
@@ -59,7 +59,7 @@ export class ActiveController {
       image: () => log.newest ?? log.image,
       moving: () => lifecycle.inspect().fencing,
     });
-    this.sessions = new BrokerSessions(world, { log, context, lifecycle, stops: this.stops, host, comparisons });
+    this.sessions = new BrokerSessionServer(world, { log, context, lifecycle, stops: this.stops, host, comparisons });
     this.#rebalance = new LeaderRebalance(
       world,
       log,

@@ -18,7 +18,7 @@ import type {
 } from "./broker-facing-interface.js";
 import type { Registering } from "./decide/broker-lifecycle-records.js";
 import type { OlderCommand } from "./legacy-admin-commands.js";
-import { isPeerReport, type PeerReport, type RelayedReport } from "./peer-health-reports.js";
+import { isPeerReport, type PeerReport, type RelayedReport } from "./peer-reports.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
 import type { ShutdownDecision } from "./shutdown/shutdown-approval.js";
 import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
@@ -47,7 +47,7 @@ export interface Heartbeat {
 
 interface Parts {
   /**
-   * The sender accepts large messages in parts (calls/flow-controlled-stream.ts). Older builds omit and ignore this.
+   * The sender accepts large messages in parts (calls/paced-stream.ts). Older builds omit and ignore this.
    */
   readonly parts?: true;
 }

@@ -11,7 +11,7 @@ import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/ima
 import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
 import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
-import type { PeerReports } from "./peer-health-reports.js";
+import type { PeerReports } from "./peer-reports.js";
 import type { ControlledShutdown, ShutdownDrain } from "./shutdown/controlled-shutdown.js";
 import type { QuorumAdministration } from "./quorum-administration.js";
 import type { Reporter } from "./quorum-status-report.js";
@@ -75,7 +75,7 @@ export interface Coordination {
    */
   confirmLease(deadlineMs: number): Promise<boolean>;
 
-  /** Returns a token that authenticates replica connections to broker `to`. See metadata/inter-broker-auth-token.ts. */
+  /** Returns a token that authenticates replica connections to broker `to`. See metadata/session-token.ts. */
   sessionToken(to: NodeId): string | null;
   /** Whether the token proves that the peer is broker `from` at that broker epoch. */
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean;

@@ -1,15 +1,15 @@
 /** Handles broker heartbeats on the active controller: decides when a broker is unfenced, and when it may shut down. */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Publisher } from "../metadata/stream-to-brokers.js";
 import type { LogEnd } from "./broker-facing-interface.js";
 import { recoverRecords } from "./decide/elections.js";
-import { ReportedEnds } from "./decide/reported-log-ends.js";
+import { ReportedLogEnds } from "./decide/reported-log-ends.js";
 import type { Heartbeat, HeartbeatResponse } from "./broker-controller-messages.js";
 import type { DecisionLog } from "./metadata-storage-interface.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
-import { relayedReports, type PeerReport } from "./peer-health-reports.js";
+import { relayedReports, type PeerReport } from "./peer-reports.js";
 import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 
 /**
@@ -43,7 +43,7 @@ export interface HeartbeatParts {
 }
 
 export class BrokerHeartbeats {
-  readonly #ends = new ReportedEnds();
+  readonly #ends = new ReportedLogEnds();
 
   /** @param brokers the brokers that currently have a session */
   constructor(

@@ -1,13 +1,13 @@
 /**
  * The mode-specific part of a broker's cluster membership: locating the active controller, renewing the lease, and
  * receiving metadata. In Raft mode, heartbeats to the controller renew the lease
- * (controller/quorum/raft-mode-broker-membership.ts). In ZooKeeper mode, the ZooKeeper session does
+ * (controller/quorum/quorum-membership.ts). In ZooKeeper mode, the ZooKeeper session does
  * (zookeeper/coordination/membership.ts). Both modes share the broker-controller protocol in broker-session-client.ts.
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
-import type { CallStream } from "./calls/request-multiplexer.js";
+import type { RequestMultiplexer } from "./calls/request-multiplexer.js";
 import type { BrokerRegistration, Coordination } from "./broker-facing-interface.js";
 import type { Registering } from "./decide/broker-lifecycle-records.js";
 import type { Reporter } from "./quorum-status-report.js";
@@ -50,15 +50,15 @@ export interface Membership extends Reporter {
   /** Adds the mode-specific fields to a registration request. Returns null while the broker cannot register. */
   registration(broker: Registering): Registering | null;
   /** Called with the response to a registration, or with null if none arrived. */
-  onRegistration(call: CallStream, response: ControllerResponse | null, sentMs: number): void;
+  onRegistration(call: RequestMultiplexer, response: ControllerResponse | null, sentMs: number): void;
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void;
   /** Called when a heartbeat is due while the previous one has no response yet. */
-  onOverdue?(call: CallStream): void;
+  onOverdue?(call: RequestMultiplexer): void;
   /** Called when a heartbeat has failed without a response. */
-  onSilence(call: CallStream): void;
+  onSilence(call: RequestMultiplexer): void;
   /** Called when the contacted controller responds that it is not active. */
   onRedirect(response: ResponseOf<"not-active">): void;
-  onEnd(call: CallStream): void;
+  onEnd(call: RequestMultiplexer): void;
   /** Starts a new registration, with which the broker reports lost log data. */
   registerAgain(): void;
   /** Null if the active controller allocates producer ids. */
@@ -73,10 +73,10 @@ export interface Membership extends Reporter {
 /** The callbacks from a `Membership` to the broker's session. */
 export interface SessionPort {
   /** Called with a new stream to the presumed active controller, on which the broker then registers. */
-  connected(call: CallStream): void;
+  connected(call: RequestMultiplexer): void;
   /** Registers once more on this stream. */
-  register(call: CallStream): void;
-  ended(call: CallStream): void;
+  register(call: RequestMultiplexer): void;
+  ended(call: RequestMultiplexer): void;
   /** Called with the new broker epoch, or with null if the registration was lost. */
   epochChanged(epoch: bigint | null): void;
   advanced(advance: Advance): void;

@@ -10,14 +10,14 @@ import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
-import { sessionToken, statementSignature, TokenChecks } from "../metadata/inter-broker-auth-token.js";
-import { Reminder } from "../../platform/world/repeating-warning.js";
-import { Signal } from "../../platform/world/condition-variable.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import { sessionToken, statementSignature, SessionTokenVerifier } from "../metadata/session-token.js";
+import { RepeatingWarning } from "../../platform/world/repeating-warning.js";
+import { Signal } from "../../platform/world/signal.js";
+import type { World } from "../../platform/world/world.js";
 import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
-import { AdminCaller } from "./calls/admin-command-forwarder.js";
+import { AdminForwarder } from "./calls/admin-forwarder.js";
 import { answerDrain } from "./calls/answer-drain.js";
-import type { CallStream, TimeoutKind } from "./calls/request-multiplexer.js";
+import type { RequestMultiplexer, TimeoutKind } from "./calls/request-multiplexer.js";
 import type {
   BrokerRegistration,
   ConditionReport,
@@ -34,7 +34,7 @@ import { HeartbeatSender } from "./heartbeat-sender.js";
 import type { Membership, SessionPort } from "./broker-membership-interface.js";
 import { LeaderlessEndReports } from "./leaderless-end-reports.js";
 import { toOlder } from "./legacy-admin-commands.js";
-import { PeerReports } from "./peer-health-reports.js";
+import { PeerReports } from "./peer-reports.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
 import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./broker-controller-messages.js";
@@ -54,21 +54,21 @@ const NO_RESPONSE_MESSAGE = "the controller did not respond: the change may or m
 
 type CallResult<K extends ControllerResponse["kind"]> = ResponseOf<K> | Rejection;
 
-export class BrokerSession<M extends Membership = Membership> implements Coordination {
+export class BrokerSessionClient<M extends Membership = Membership> implements Coordination {
   readonly shutdown: ShutdownRequest;
   readonly peers = new PeerReports();
   readonly #imageListeners: Parameters<Coordination["onImage"]>[0][] = [];
   readonly #stateListeners: ((state: SessionState) => void)[] = [];
   readonly #registered: Signal;
-  readonly #caller: AdminCaller;
-  readonly #tokens = new TokenChecks();
+  readonly #caller: AdminForwarder;
+  readonly #tokens = new SessionTokenVerifier();
   readonly #heartbeats: HeartbeatSender;
   readonly #leaderless: LeaderlessEndReports;
-  readonly #unserved: Reminder;
+  readonly #unserved: RepeatingWarning;
   #lost: readonly TopicIdPartition[] = [];
   #updatesDirectories = false;
   #broker: BrokerRegistration | null = null;
-  #call: CallStream | null = null;
+  #call: RequestMultiplexer | null = null;
   /** Whether the broker has registered on `#call`. */
   #isRegistered = false;
   #epoch: bigint | null = null;
@@ -86,7 +86,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     readonly quorum: QuorumAdministration | null = null,
   ) {
     this.#registered = new Signal(world);
-    this.#caller = new AdminCaller(
+    this.#caller = new AdminForwarder(
       world,
       () => this.image,
       () => this.#closed,
@@ -116,7 +116,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#leaderless = new LeaderlessEndReports(world, async (ends) => {
       return "kind" in (await this.ask({ kind: "alter-isr", changes: [], ends }, "alter-isr", REQUEST_MS, "stall"));
     });
-    this.#unserved = new Reminder(world.clock, () => {
+    this.#unserved = new RepeatingWarning(world.clock, () => {
       if (!this.membership.isReported)
         world.logger.warn({ detail: this.awaits }, "this broker is not ready to serve clients yet");
     });
@@ -339,7 +339,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     };
   }
 
-  async #register(call: CallStream): Promise<void> {
+  async #register(call: RequestMultiplexer): Promise<void> {
     const sentMs = this.world.clock.nowMs();
     const lost = this.#lost;
     const update = this.#updatesDirectories ? ({ updatesDirectories: true } as const) : {};
@@ -373,7 +373,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.heartbeatSoon();
   }
 
-  #onEnd(call: CallStream): void {
+  #onEnd(call: RequestMultiplexer): void {
     if (this.#call !== call) return;
     this.#call = null;
     if (this.#isRegistered && this.membership.heartbeatMs !== null) this.#enter("lost");
@@ -417,7 +417,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.heartbeatSoon();
   }
 
-  #redirect(call: CallStream, response: ResponseOf<"not-active">): void {
+  #redirect(call: RequestMultiplexer, response: ResponseOf<"not-active">): void {
     this.membership.onRedirect(response);
     call.close();
   }

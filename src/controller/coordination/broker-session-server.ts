@@ -6,12 +6,12 @@
 import { unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { RpcStream } from "../../platform/world/rpc.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { BrokerState, ClusterImage } from "../metadata/image-implementation.js";
 import { BrokerHeartbeats, type BrokerProgress, type HeartbeatParts } from "./broker-heartbeats.js";
 import { decideInPieces } from "./calls/large-admin-commands.js";
 import { decodeCall, encodeCall, WireError } from "./calls/envelope.js";
-import { PacedStream } from "./calls/flow-controlled-stream.js";
+import { PacedStream } from "./calls/paced-stream.js";
 import type { IsrChange, TopicIdPartition } from "./broker-facing-interface.js";
 import { keepsRegistration } from "./decide/broker-lifecycle-records.js";
 import type { DecideContext } from "./decide/context.js";
@@ -22,7 +22,7 @@ import type { Outcome } from "./metadata-storage-interface.js";
 import { fromOlder } from "./legacy-admin-commands.js";
 import type { LogComparisons } from "./lifecycle/log-comparisons.js";
 import { DRAIN_MS, PlannedChanges, type DrainChannel } from "./lifecycle/planned-changes.js";
-import { unreachableMs } from "./peer-health-reports.js";
+import { unreachableMs } from "./peer-reports.js";
 import type { VoterCommand } from "./quorum-administration.js";
 import {
   checkedRequest,
@@ -82,7 +82,7 @@ interface Session extends BrokerProgress, DrainChannel {
 const SESSION_OPEN_MAX = 10_000;
 const REQUEST_MAX_BYTES = 64 * 1024 * 1024;
 
-export class BrokerSessions {
+export class BrokerSessionServer {
   readonly #sessions = new Map<NodeId, Session>();
   readonly #heartbeats: BrokerHeartbeats;
   readonly planned: PlannedChanges;
@@ -362,8 +362,8 @@ export class BrokerSessions {
         return registeredResponse(known.epoch, now.fenced || now.stopping);
       });
     }
-    return this.#map(await lifecycle.register(broker), (verdict, position) => {
-      if (!verdict.ok) return { kind: "refused", error: verdict.error, message: verdict.message };
+    return this.#map(await lifecycle.register(broker), (result, position) => {
+      if (!result.ok) return { kind: "refused", error: result.error, message: result.message };
       const epoch = called?.epoch ?? position;
       if (!session.hasEnded) this.#adopt(session, id, epoch, position);
       this.world.logger.info({ event: "broker-registered", broker: id, epoch }, "broker registered");

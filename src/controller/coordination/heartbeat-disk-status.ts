@@ -1,5 +1,5 @@
 /** What a broker reports about its disks and logs with each heartbeat. */
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { MetadataImage } from "../metadata/image-interfaces.js";
 import type { LogEnd } from "./broker-facing-interface.js";
 import { waitsForEnds } from "./decide/elections.js";

@@ -5,12 +5,12 @@
 import type { Timer } from "../../platform/world/clock.js";
 import { afterNotingPause } from "../../platform/world/process-pause-detection.js";
 import { LeaseClock } from "../../platform/world/lease-clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
-import type { CallStream } from "./calls/request-multiplexer.js";
+import type { World } from "../../platform/world/world.js";
+import type { RequestMultiplexer } from "./calls/request-multiplexer.js";
 import type { SessionState } from "./broker-facing-interface.js";
 import { DiskHealth, LogEnds } from "./heartbeat-disk-status.js";
 import type { Membership } from "./broker-membership-interface.js";
-import { needsHeartbeats, type PeerReports } from "./peer-health-reports.js";
+import { needsHeartbeats, type PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { ResponseOf } from "./broker-controller-messages.js";
 
@@ -29,10 +29,10 @@ export interface HeartbeatSession {
   readonly shutdown: ShutdownRequest;
   readonly peers: PeerReports;
   readonly leaseMs: number;
-  call(): CallStream | null;
+  call(): RequestMultiplexer | null;
   isRegistered(): boolean;
   enter(state: SessionState): void;
-  redirect(call: CallStream, response: ResponseOf<"not-active">): void;
+  redirect(call: RequestMultiplexer, response: ResponseOf<"not-active">): void;
 }
 
 export class HeartbeatSender {
@@ -45,7 +45,7 @@ export class HeartbeatSender {
   isYielding = false;
   #beating = false;
   /** The latest heartbeat or keepalive. */
-  #sent: { readonly call: CallStream; readonly atMs: number } | null = null;
+  #sent: { readonly call: RequestMultiplexer; readonly atMs: number } | null = null;
   #next: Timer | null = null;
   #closed = false;
 
@@ -91,7 +91,7 @@ export class HeartbeatSender {
     this.#next?.cancel();
   }
 
-  #keepAlive(call: CallStream, heartbeatMs: number): void {
+  #keepAlive(call: RequestMultiplexer, heartbeatMs: number): void {
     const { membership, shutdown } = this.session;
     const sentMs = this.#sent?.call === call ? this.#sent.atMs : null;
     const isAwaitingResponse = sentMs !== null && call.stream.receivedMs < sentMs;
@@ -103,7 +103,7 @@ export class HeartbeatSender {
     this.world.own(call.ask({ ...this.#request(call), ends: [] }, this.session.leaseMs), "keepalive");
   }
 
-  #request(call: CallStream) {
+  #request(call: RequestMultiplexer) {
     const { membership, shutdown } = this.session;
     const hanging = this.#disk.hangs();
     this.isYielding ||= hanging;
@@ -113,7 +113,7 @@ export class HeartbeatSender {
     return { kind: "heartbeat", applied, ...shutdown.says(), hanging, report, takesUnconfirmed: true } as const;
   }
 
-  async #heartbeat(call: CallStream): Promise<void> {
+  async #heartbeat(call: RequestMultiplexer): Promise<void> {
     const { session } = this;
     const { membership, shutdown } = session;
     const sentMs = this.world.clock.nowMs();

@@ -4,7 +4,7 @@
  * own requests, because an election must not wait for a heartbeat, and heartbeats must stay small.
  */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { ImageChanges } from "../metadata/image-interfaces.js";
 import type { LeaderlessEnd } from "./broker-facing-interface.js";
 

@@ -1,6 +1,6 @@
 /**
  * The storage to which the controller commits metadata records: the Raft log
- * (controller/quorum/metadata-state-machine.ts), or znodes (zookeeper/coordination/fenced-metadata-writer.ts).
+ * (controller/quorum/metadata-state-machine.ts), or znodes (zookeeper/coordination/znode-log.ts).
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";

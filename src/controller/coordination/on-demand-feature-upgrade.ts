@@ -3,7 +3,7 @@
  * feature level, if all nodes are new enough.
  */
 import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Rejection } from "./admin-command-types.js";
 import type { Coordination } from "./broker-facing-interface.js";
 
@@ -15,7 +15,7 @@ const LEVELS = {
 
 const DEADLINE_MS = 30_000;
 
-export class NeededFeatures {
+export class OnDemandFeatureUpgrade {
   #asking = false;
   /** Why the last attempt failed. Clients retry all the time, so each reason is logged once. */
   #failure: string | null = null;

@@ -1,7 +1,7 @@
 /**
  * Builds a broker's metadata image from the snapshots and batches that a controller streams. It never moves backward.
  */
-import { ChangeLog, changesBetween } from "./image-diff.js";
+import { ChangeLog, changesBetween } from "./change-log.js";
 import { ClusterImage } from "./image-implementation.js";
 import type { ImageChanges } from "./image-interfaces.js";
 import type { FeedMessage } from "./stream-to-brokers.js";

@@ -2,14 +2,14 @@
 import { assert } from "../../platform/base/assert.js";
 import type { NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { BrokerImage, KeptType, MetadataImage, PartitionImage, Position, TopicImage } from "./image-interfaces.js";
-import { DirectoryTable } from "./directory-id-table.js";
-import { PartitionColumns } from "./packed-partition-table.js";
+import { DirectoryTable } from "./directory-table.js";
+import { PackedPartitionTable } from "./packed-partition-table.js";
 import { SortedMap } from "./sorted-map.js";
 import { applyTierChange, NO_TIERS, type TierTable } from "./tier-table.js";
 
 /** Adds the broker fields that only controllers and session token checks need. */
 export interface BrokerState extends BrokerImage {
-  /** The secret from which session tokens are derived (inter-broker-auth-token.ts). Never logged. */
+  /** The secret from which session tokens are derived (session-token.ts). Never logged. */
   readonly secret: string;
   /** Repeats `hasBucket`: during an upgrade, an older controller drops that field, but stores this object unchanged. */
   readonly features: { readonly min: number; readonly max: number; readonly hasBucket?: true };
@@ -164,7 +164,7 @@ export class TopicState implements TopicImage {
   constructor(
     readonly id: Uuid,
     readonly name: string,
-    readonly columns: PartitionColumns,
+    readonly columns: PackedPartitionTable,
     /** The directory table at the time this state was created. Later tables only append entries. */
     readonly directories: DirectoryTable,
   ) {}

@@ -10,7 +10,7 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import { epoch, nodeId, NO_UUID, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
-import type { DirectoryTable } from "./directory-id-table.js";
+import type { DirectoryTable } from "./directory-table.js";
 import { uncheckedReplicas, type PartitionImage } from "./image-interfaces.js";
 
 const BLOCK_ROWS = 64;
@@ -47,7 +47,7 @@ export const REPLICAS_MAX = 31;
 /** The state of a partition that is not being reassigned. */
 export type PartitionState = Omit<PartitionImage, "topicId" | "index" | "adding" | "removing">;
 
-export class PartitionColumns {
+export class PackedPartitionTable {
   readonly count: number;
   /** The maximum number of replicas per row. */
   readonly width: number;
@@ -59,16 +59,16 @@ export class PartitionColumns {
     this.#blocks = blocks;
   }
 
-  static readonly empty: PartitionColumns = new PartitionColumns(0, 0, []);
+  static readonly empty: PackedPartitionTable = new PackedPartitionTable(0, 0, []);
 
   /** @param rows the output of `rows()`, in native byte order */
-  static fromRows(count: number, width: number, rows: Int32Array): PartitionColumns {
+  static fromRows(count: number, width: number, rows: Int32Array): PackedPartitionTable {
     const stride = rowLength(width);
     assert(rows.length === count * stride, "rows fill their columns");
     const blocks: Int32Array[] = [];
     for (let first = 0; first < count; first += BLOCK_ROWS)
       blocks.push(rows.slice(first * stride, Math.min(count, first + BLOCK_ROWS) * stride));
-    return new PartitionColumns(count, width, blocks);
+    return new PackedPartitionTable(count, width, blocks);
   }
 
   /** Returns a copy of the rows in [`first`, `end`). */
@@ -173,7 +173,7 @@ export class PartitionColumns {
   }
 
   /** Adds rows at the end. */
-  append(states: readonly PartitionState[], directories: DirectoryTable): PartitionColumns {
+  append(states: readonly PartitionState[], directories: DirectoryTable): PackedPartitionTable {
     const width = widest(states, this.width);
     const count = this.count + states.length;
     const base = width === this.width ? this : this.#widened(width);
@@ -198,14 +198,14 @@ export class PartitionColumns {
       blocks.push(block);
       row += rows;
     }
-    return new PartitionColumns(count, width, blocks);
+    return new PackedPartitionTable(count, width, blocks);
   }
 
   /**
    * Returns a copy with the changes applied, copying each affected block once. Asserts that leader epochs never
    * decrease, and that partition epochs increase by one.
    */
-  change(changes: readonly RowChange[], directories: DirectoryTable): PartitionColumns {
+  change(changes: readonly RowChange[], directories: DirectoryTable): PackedPartitionTable {
     const blocks = this.#blocks.slice();
     const fresh = new Set<number>();
     const stride = this.#stride;
@@ -241,14 +241,14 @@ export class PartitionColumns {
           ((block[column] as number) & ~DIRECTORY_MASK) | directories.number(change.directories[i] as Uuid);
       }
     }
-    return new PartitionColumns(this.count, this.width, blocks);
+    return new PackedPartitionTable(this.count, this.width, blocks);
   }
 
   /**
    * Replaces the replica assignments of rows. Each needs a new leader epoch, so that the leader and followers reset
    * their replication state.
    */
-  reassign(rows: readonly ReassignedRow[], directories: DirectoryTable): PartitionColumns {
+  reassign(rows: readonly ReassignedRow[], directories: DirectoryTable): PackedPartitionTable {
     const width = widest(rows, this.width);
     const base = width === this.width ? this : this.#widened(width);
     const blocks = base.#blocks.slice();
@@ -275,10 +275,10 @@ export class PartitionColumns {
       }
       blocks[number] = block;
     }
-    return new PartitionColumns(this.count, width, blocks);
+    return new PackedPartitionTable(this.count, width, blocks);
   }
 
-  #widened(width: number): PartitionColumns {
+  #widened(width: number): PackedPartitionTable {
     const from = this.#stride;
     const to = rowLength(width);
     const rows = this.rows(0, this.count);
@@ -288,12 +288,12 @@ export class PartitionColumns {
       out.set(old.subarray(0, FIXED + this.width), row * to);
       out.set(old.subarray(FIXED + this.width), row * to + FIXED + width);
     }
-    return PartitionColumns.fromRows(this.count, width, out);
+    return PackedPartitionTable.fromRows(this.count, width, out);
   }
 
   /** Whether row `index` is equal in both objects. @param tables the two directory tables, if they differ */
   sameRow(
-    other: PartitionColumns,
+    other: PackedPartitionTable,
     index: number,
     tables: { readonly mine: DirectoryTable; readonly theirs: DirectoryTable } | null = null,
   ): boolean {

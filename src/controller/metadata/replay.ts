@@ -3,11 +3,11 @@
  * brokers. A record that violates an invariant halts the node, so that the error does not spread.
  */
 import { assert, unreachable } from "../../platform/base/assert.js";
-import { ChangeLog } from "./image-diff.js";
+import { ChangeLog } from "./change-log.js";
 import { configKey, TopicState, type ClusterImage } from "./image-implementation.js";
 import { awaitsFirstStart, type Position } from "./image-interfaces.js";
 import { checkFeatureLevel, endedRegistration, type MetadataRecord } from "./records.js";
-import { PartitionColumns } from "./packed-partition-table.js";
+import { PackedPartitionTable } from "./packed-partition-table.js";
 import { applyTierChange } from "./tier-table.js";
 
 /** @param changes collects what the batch has changed */
@@ -79,7 +79,9 @@ function apply(image: ClusterImage, record: MetadataRecord, position: Position, 
       assert(image.topic(record.name) === null, `no two topics are named ${record.name}`);
       assert(image.topicById(record.topicId) === null, "a topic id is used once");
       changes.topicCreated(record.topicId);
-      return image.withTopic(new TopicState(record.topicId, record.name, PartitionColumns.empty, image.directories));
+      return image.withTopic(
+        new TopicState(record.topicId, record.name, PackedPartitionTable.empty, image.directories),
+      );
 
     case "topic-deleted": {
       const topic = existingTopic(image, record.topicId);

@@ -1,7 +1,7 @@
 /**
  * The disk condition that a broker has reported for a replica. It is stored in place of the replica's directory id,
  * using ids that Kafka reserves (KIP-858), which older builds preserve and ignore. A registration clears the condition,
- * with the exceptions in decide/missing-log-directories.ts.
+ * with the exceptions in decide/directory-change.ts.
  */
 import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { MetadataImage, PartitionImage } from "./image-interfaces.js";

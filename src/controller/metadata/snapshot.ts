@@ -11,8 +11,8 @@ import { concatBytes } from "../../platform/base/bytes.js";
 import { uuid, type Uuid } from "../../platform/base/branded-id-types.js";
 import { ClusterImage, TopicState, type BrokerState } from "./image-implementation.js";
 import type { Position } from "./image-interfaces.js";
-import { DirectoryTable } from "./directory-id-table.js";
-import { PartitionColumns, rowLength } from "./packed-partition-table.js";
+import { DirectoryTable } from "./directory-table.js";
+import { PackedPartitionTable, rowLength } from "./packed-partition-table.js";
 import { checkFeatureLevel } from "./records.js";
 import { applyTierChange, type TierChange, tierChangesOf } from "./tier-table.js";
 
@@ -189,7 +189,7 @@ export class SnapshotLoader {
     this.#partial = partial;
     if (partial.rows < count) return;
     const rows = new Int32Array(concatBytes(partial.parts).buffer); // copied, as the bytes of a block may be unaligned
-    const columns = count === 0 ? PartitionColumns.empty : PartitionColumns.fromRows(count, width, rows);
+    const columns = count === 0 ? PackedPartitionTable.empty : PackedPartitionTable.fromRows(count, width, rows);
     this.#image = this.#image.withTopic(new TopicState(partial.topicId, name, columns, this.#directories));
     this.#partial = null;
   }

@@ -8,7 +8,7 @@ import { everyone } from "../raft/membership-codec-and-majority.js";
 import type { MemberReport, Quorum } from "../raft/quorum-interfaces.js";
 import type { QuorumReport } from "../../protocol/reports/raft-zookeeper-status.js";
 import type { Absence } from "../../protocol/reports/quorum-view-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 const REPORT = "kontiki.controller.v1.Controller/Report";
 const CALL = { kind: "report" } as const;

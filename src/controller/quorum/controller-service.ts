@@ -12,15 +12,15 @@ import type { RebalanceSettings } from "../coordination/lifecycle/leader-rebalan
 import type { SessionHost } from "../coordination/broker-session-server.js";
 import type { ShutdownQueue } from "../coordination/shutdown/shutdown-queue.js";
 import { SESSION } from "../coordination/broker-controller-messages.js";
-import type { ChangeLog } from "../metadata/image-diff.js";
+import type { ChangeLog } from "../metadata/change-log.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Leadership, MemberStatus, Quorum } from "../raft/quorum-interfaces.js";
-import { Signal } from "../../platform/world/condition-variable.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import { Signal } from "../../platform/world/signal.js";
+import type { World } from "../../platform/world/world.js";
 import { ActiveStats, ControllerEvents } from "./operator-events-and-stats.js";
 import { changeVoters, describeQuorum, GONE_MS, notActive } from "./voter-administration.js";
 import { serveFeed } from "./metadata-feed-server.js";
-import { MetadataMachine } from "./metadata-state-machine.js";
+import { MetadataStateMachine } from "./metadata-state-machine.js";
 import { serveReports } from "./collect-member-states.js";
 
 type ControllerSettings = OwnSettings & RebalanceSettings;
@@ -29,7 +29,7 @@ type ControllerSettings = OwnSettings & RebalanceSettings;
 const ELECTION_WAIT_MS = 250;
 
 export class ControllerService {
-  readonly machine: MetadataMachine;
+  readonly machine: MetadataStateMachine;
   readonly activeStats = new ActiveStats();
   readonly #controller: ActiveController;
   readonly #detector: FailureDetector;
@@ -46,7 +46,7 @@ export class ControllerService {
     blockPartitions?: number,
   ) {
     const context = decideContext(settings, world, () => this.#controllers());
-    const machine = new MetadataMachine(
+    const machine = new MetadataStateMachine(
       world,
       (clusterId) => bootstrapRecords(clusterId, context),
       (change) => this.#onLeadership(change),

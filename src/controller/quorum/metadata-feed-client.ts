@@ -5,9 +5,9 @@ import { ImageFollower } from "../metadata/image-follower.js";
 import type { ImageChanges } from "../metadata/image-interfaces.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
-import { PacedStream } from "../coordination/calls/flow-controlled-stream.js";
+import { PacedStream } from "../coordination/calls/paced-stream.js";
 import { FEED } from "../coordination/broker-controller-messages.js";
 import type { FeedMessage } from "../metadata/stream-to-brokers.js";
 
@@ -18,7 +18,7 @@ const REDIAL = { firstMs: 20, maxMs: 1_000 };
  */
 const SILENCE = { firstMs: 2_000, maxMs: 32_000 };
 
-export class FeedClient {
+export class MetadataFeedClient {
   readonly #followed = new ImageFollower();
   #attempt = 0;
   #at = 0;

@@ -1,14 +1,14 @@
 /** Streams committed metadata to the cluster's nodes. Every controller serves this stream. */
-import type { World } from "../../platform/world/side-effects-interface.js";
-import type { MetadataMachine } from "./metadata-state-machine.js";
+import type { World } from "../../platform/world/world.js";
+import type { MetadataStateMachine } from "./metadata-state-machine.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
-import { PacedStream } from "../coordination/calls/flow-controlled-stream.js";
+import { PacedStream } from "../coordination/calls/paced-stream.js";
 import { FEED, type FeedRequest } from "../coordination/broker-controller-messages.js";
 
-export function serveFeed(world: World, machine: MetadataMachine): void {
+export function serveFeed(world: World, machine: MetadataStateMachine): void {
   world.rpc.serve(FEED, (transport) => {
     const stream = new PacedStream(world.clock, transport);
-    let follower: ReturnType<MetadataMachine["publisher"]["follow"]> | null = null;
+    let follower: ReturnType<MetadataStateMachine["publisher"]["follow"]> | null = null;
     stream.onMessage((bytes) => {
       try {
         const { message } = decodeCall<FeedRequest>(bytes);

@@ -5,7 +5,7 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import { checkImage } from "../metadata/image-invariants.js";
-import { ChangeLog } from "../metadata/image-diff.js";
+import { ChangeLog } from "../metadata/change-log.js";
 import { ClusterImage } from "../metadata/image-implementation.js";
 import { Publisher } from "../metadata/stream-to-brokers.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../metadata/records.js";
@@ -13,7 +13,7 @@ import { replay } from "../metadata/replay.js";
 import { snapshotBlocks, SnapshotLoader } from "../metadata/snapshot.js";
 import type { Leadership, Quorum, StateMachine } from "../raft/quorum-interfaces.js";
 import type { Entry, LogPoint } from "../raft/types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { batchesAfterRecovery } from "../coordination/decide/after-quorum-recovery.js";
 import { recoveriesBefore } from "../raft/unsafe-recovery.js";
 import type { Decision } from "../coordination/decide/context.js";
@@ -28,7 +28,7 @@ interface Pending {
   readonly settle: (committed: boolean) => void;
 }
 
-export class MetadataMachine implements StateMachine, DecisionLog {
+export class MetadataStateMachine implements StateMachine, DecisionLog {
   readonly publisher = new Publisher();
   #quorum: Quorum | null = null;
   /** The committed and applied metadata. */

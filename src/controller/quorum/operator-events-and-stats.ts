@@ -2,7 +2,7 @@
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { noteMetadata, type AppliedBatch } from "../coordination/events/events-from-metadata-changes.js";
 import type { Leadership, QuorumStatus } from "../raft/quorum-interfaces.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 
 /**

@@ -9,7 +9,7 @@
 import { NO_UUID, type NodeId } from "../../platform/base/branded-id-types.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { Quorum, QuorumStatus, VoterChange, MemberStatus } from "../raft/quorum-interfaces.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { VoterCommand, QuorumMember } from "../coordination/quorum-administration.js";
 import {
   isNodeId,
@@ -17,7 +17,7 @@ import {
   type ControllerAddress,
 } from "../coordination/broker-controller-messages.js";
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** A learner that has not responded for this long may be removed. */
 export const GONE_MS = 10_000;
 const UUID = /^[A-Za-z0-9_-]{22}$/;
@@ -134,7 +134,7 @@ export async function changeVoters(
         `${result.message}. ${change.kind === "promote" ? "Check that the node is running with that directory id and can reach the other controllers" : "Wait until the other voters have caught up"}, then retry`,
       );
     }
-    await clock.sleep(LOOK_MS);
+    await clock.sleep(POLL_MS);
   }
   return notActive(quorum, quorum?.status().leader ?? null);
 }

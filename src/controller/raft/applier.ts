@@ -3,7 +3,7 @@
  * synchronous, unless there are many entries, large ones, or a snapshot to load.
  */
 import { assert } from "../../platform/base/assert.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Effect } from "./core/messages.js";
 import type { StateMachine } from "./quorum-interfaces.js";
 import type { SnapshotFiles } from "./store/snapshot-files.js";

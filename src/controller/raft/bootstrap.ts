@@ -2,7 +2,7 @@
 import { assert, unreachable } from "../../platform/base/assert.js";
 import { uuidFromBytes, type NodeId } from "../../platform/base/branded-id-types.js";
 import { isExhausted } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { decideBootstrap, type BootstrapRules } from "./bootstrap-decision.js";
 import type { Identity } from "./store/meta-properties.js";
 import { adoptCluster, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
@@ -18,7 +18,7 @@ export class Bootstrap {
   /** @param onOpened called once the disk belongs to a cluster. `founder` is true if this node bootstrapped it. */
   constructor(
     readonly world: World,
-    readonly place: DiskOptions,
+    readonly diskOptions: DiskOptions,
     readonly peers: readonly ExpectedPeer[],
     readonly onOpened: (opened: OpenedDisk, founder: boolean) => void,
   ) {}
@@ -71,10 +71,12 @@ export class Bootstrap {
   async #adopt(identity: Identity, clusterId: string, founders: Membership | null): Promise<void> {
     this.#joining = true;
     this.#conflict = null;
-    const opened = await adoptCluster(this.world, this.place, identity, clusterId, founders).catch((error: unknown) => {
-      if (this.#closed && isExhausted(error)) return null;
-      throw error;
-    });
+    const opened = await adoptCluster(this.world, this.diskOptions, identity, clusterId, founders).catch(
+      (error: unknown) => {
+        if (this.#closed && isExhausted(error)) return null;
+        throw error;
+      },
+    );
     if (opened === null || this.#closed) return opened?.store.close();
     this.#joining = false;
     this.world.logger.info(

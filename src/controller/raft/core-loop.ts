@@ -3,17 +3,17 @@
  * disk writes, which are synced in groups, and committed entries, which the state machine applies in order.
  */
 import { unreachable } from "../../platform/base/assert.js";
-import { RoleHistory } from "../../platform/base/election-role-history.js";
+import { RoleHistory } from "../../platform/base/role-history.js";
 import type { RaftRole } from "../../protocol/reports/quorum-view-types.js";
 import type { Timer } from "../../platform/world/clock.js";
 import { LeaseClock } from "../../platform/world/lease-clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { Applier, type ApplierHooks, type SnapshotEvery } from "./applier.js";
 import type { Effect, Event, Message, Timing } from "./core/messages.js";
 import { heartbeat } from "./core/replication-to-follower.js";
 import { step } from "./core/raft.js";
 import { mayRenew, renewalMs } from "./core/broker-lease-window.js";
-import { makeRaft, nextTickMs, type Raft } from "./core/state.js";
+import { makeRaft, nextTickMs, type Raft } from "./core/raft-state.js";
 import type { StateMachine } from "./quorum-interfaces.js";
 import { roleOf } from "./member-state-report.js";
 import type { OpenedDisk } from "./store/open-metadata-directory.js";

@@ -7,7 +7,7 @@ import {
   QUORUM_PREFIX,
   WAITING_FOR,
 } from "../../platform/base/stable-error-message-phrases.js";
-import type { Raft } from "./core/state.js";
+import type { Raft } from "./core/raft-state.js";
 import type { Identity } from "./store/meta-properties.js";
 import { isLearner, isVoter } from "./membership-codec-and-majority.js";
 import type { MemberStatus, QuorumConfig, QuorumStatus, Electorate } from "./quorum-interfaces.js";

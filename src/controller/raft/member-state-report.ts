@@ -1,6 +1,6 @@
 /** A member's report of its own Raft state, for quorum diagrams. It is available even without a leader. */
 import type { RaftRole, Span } from "../../protocol/reports/quorum-view-types.js";
-import type { Raft } from "./core/state.js";
+import type { Raft } from "./core/raft-state.js";
 import { idOf } from "./describe-quorum-status.js";
 import { NO_MEMBERS, type Index } from "./types.js";
 import type { MemberReport } from "./quorum-interfaces.js";

@@ -1,10 +1,10 @@
 /**
  * Quorum metrics, under both Kontiki's and Kafka's names. Rates and averages are based on the last minute's scrapes.
  */
-import { Recent } from "../../platform/base/counter-rate-samples.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
-import type { Raft } from "./core/state.js";
-import type { LogCounters, LogTotals } from "./append-and-commit-metrics.js";
+import { RateSamples } from "../../platform/base/rate-samples.js";
+import type { World } from "../../platform/world/world.js";
+import type { Raft } from "./core/raft-state.js";
+import type { LogMetrics, LogTotals } from "./log-metrics.js";
 import { idOf } from "./describe-quorum-status.js";
 import { isVoter } from "./membership-codec-and-majority.js";
 import type { Index } from "./types.js";
@@ -12,7 +12,7 @@ import type { Index } from "./types.js";
 export interface Observed {
   readonly raft: () => Raft | null;
   readonly applied: () => Index;
-  readonly counters: LogCounters;
+  readonly counters: LogMetrics;
   readonly traffic: {
     readonly bytesIn: number;
     readonly bytesOut: number;
@@ -85,7 +85,7 @@ export function observeQuorum(
     );
   }
 
-  const recent = new Recent<LogTotals>(clock.nowMs(), counters.totals());
+  const recent = new RateSamples<LogTotals>(clock.nowMs(), counters.totals());
   const lately = (read: (now: LogTotals, before: LogTotals, seconds: number) => number) => () => {
     const nowMs = clock.nowMs();
     const before = recent.before(nowMs, () => counters.totals());

@@ -10,9 +10,9 @@ import type { MissingNode } from "../../platform/world/unreachable-nodes-message
 import { addressText } from "../../platform/world/host-port-format.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../platform/world/rpc.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Message } from "./core/messages.js";
-import { EnvelopeReader, inParts, PART_BYTES, type WholeEnvelope } from "./message-fragments.js";
+import { EnvelopeReader, inParts, PART_BYTES, type WholeEnvelope } from "./envelope-reader.js";
 import { memberKey, type MemberKey } from "./types.js";
 import { encodeEnvelope, METHOD, WireError, type Hello } from "./wire.js";
 
@@ -64,7 +64,7 @@ interface Link {
   failed: Pick<MissingNode, "address" | "end" | "conflict"> | null;
 }
 
-export class Peers {
+export class PeerConnections {
   readonly #links = new Map<NodeId, Link>();
   readonly #incoming = new Map<RpcStream, Hello | null>();
   /** The stream for messages to each connected member. */

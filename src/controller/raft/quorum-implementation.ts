@@ -6,9 +6,9 @@
 import { assert, unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { DiskLock } from "../../platform/world/disk.js";
-import { Reminder } from "../../platform/world/repeating-warning.js";
-import { Signal } from "../../platform/world/condition-variable.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import { RepeatingWarning } from "../../platform/world/repeating-warning.js";
+import { Signal } from "../../platform/world/signal.js";
+import type { World } from "../../platform/world/world.js";
 import { Bootstrap } from "./bootstrap.js";
 import type { Notice } from "./applier.js";
 import { CoreLoop } from "./core-loop.js";
@@ -16,17 +16,17 @@ import { maySubmit } from "./core/leader.js";
 import { mayChange } from "./core/membership.js";
 import { timingOf, type Event, type Timing } from "./core/messages.js";
 import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
-import type { Raft } from "./core/state.js";
+import type { Raft } from "./core/raft-state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
 import type { Identity } from "./store/meta-properties.js";
-import { QuorumDiskSpace } from "./store/full-disk-handling.js";
+import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
 import { PeerRegistry } from "./peer-registry.js";
 import { logLeadership } from "./leadership-logging.js";
 import { logNewLearner, logReplacement } from "./learner-logging.js";
 import { encodeMembership } from "./membership-codec-and-majority.js";
-import { LogCounters } from "./append-and-commit-metrics.js";
+import { LogMetrics } from "./log-metrics.js";
 import { observeQuorum } from "./metrics.js";
-import { Peers } from "./peer-connections.js";
+import { PeerConnections } from "./peer-connections.js";
 import type {
   ChangeResult,
   ExpectedPeer,
@@ -41,7 +41,7 @@ import type {
 } from "./quorum-interfaces.js";
 import { memberReport } from "./member-state-report.js";
 import { describeQuorum, idOf } from "./describe-quorum-status.js";
-import { chooseSuccessor, UndialedLeader } from "./leadership-transfer.js";
+import { chooseSuccessor, UndialedLeader } from "./choose-successor.js";
 import { memberKey, NO_MEMBERS, type Entry, type Index, type LogPoint } from "./types.js";
 import type { MemberKey, Membership } from "./types.js";
 import { IN_PROGRESS, nextMembership } from "./voter-change.js";
@@ -60,7 +60,7 @@ const SEGMENT_BYTES = 8 << 20;
 export async function startQuorum(world: World, config: QuorumConfig, machine: StateMachine): Promise<Quorum> {
   const { directory, nodeId, segmentBytes = SEGMENT_BYTES } = config;
   const diskSpace = new QuorumDiskSpace(world, directory);
-  const place = { directory, nodeId, segmentBytes, diskSpace };
+  const diskOptions = { directory, nodeId, segmentBytes, diskSpace };
   const timing = timingOf(config);
   assert(
     config.controllerAt !== undefined || config.peers.some((peer) => peer.id === config.nodeId),
@@ -68,15 +68,15 @@ export async function startQuorum(world: World, config: QuorumConfig, machine: S
   );
   const lock = await diskSpace.retryWhileFull(() => lockDisk(world, directory));
   await diskSpace.keepBallast();
-  const opened = await openDisk(diskSpace.world, place);
-  const driver = new Driver(world, config, machine, place, timing, opened.identity, lock);
+  const opened = await openDisk(diskSpace.world, diskOptions);
+  const driver = new Driver(world, config, machine, diskOptions, timing, opened.identity, lock);
   if (opened.store !== null) driver.open(opened);
   driver.begin();
   return driver;
 }
 
 class Driver implements Quorum {
-  readonly #peers: Peers;
+  readonly #peers: PeerConnections;
   readonly #registry: PeerRegistry;
   /** Null before this node belongs to a cluster. */
   #core: CoreLoop | null = null;
@@ -87,9 +87,9 @@ class Driver implements Quorum {
 
   readonly #reads = new PendingReads();
   readonly #changes = new PendingChanges();
-  readonly #counters = new LogCounters();
+  readonly #counters = new LogMetrics();
   readonly #leaderChanged: Signal;
-  readonly #leaderless: Reminder;
+  readonly #leaderless: RepeatingWarning;
   readonly #undialed = new UndialedLeader();
   readonly #gone = new Set<MemberKey>();
   readonly report = () => memberReport(this.#core);
@@ -102,14 +102,14 @@ class Driver implements Quorum {
     readonly world: World,
     readonly config: QuorumConfig,
     readonly machine: StateMachine,
-    readonly place: DiskOptions & { readonly diskSpace: QuorumDiskSpace },
+    readonly diskOptions: DiskOptions & { readonly diskSpace: QuorumDiskSpace },
     readonly timing: Timing,
     identity: Identity,
     readonly lock: DiskLock,
   ) {
     this.#identity = identity;
     this.#leaderChanged = new Signal(world);
-    this.#peers = new Peers(world, {
+    this.#peers = new PeerConnections(world, {
       hello: () => this.#registry.hello(this.#identity),
       clusterId: () => this.#identity.clusterId,
       isExpected: (id) => this.#registry.mayConnect(id, this.#members ?? NO_MEMBERS),
@@ -126,10 +126,10 @@ class Driver implements Quorum {
       onUnreached: () => this.#seekCluster(),
     });
     this.#registry = new PeerRegistry(config, (id) => this.#peers.isConnected(id));
-    this.#bootstrap = new Bootstrap(place.diskSpace.world, place, config.peers, (...joined) =>
+    this.#bootstrap = new Bootstrap(diskOptions.diskSpace.world, diskOptions, config.peers, (...joined) =>
       this.#onJoined(...joined),
     );
-    this.#leaderless = new Reminder(world.clock, () =>
+    this.#leaderless = new RepeatingWarning(world.clock, () =>
       world.logger.warn({ detail: this.status().awaits }, "waiting for a leader of the metadata quorum"),
     );
     observeQuorum(world, {
@@ -185,9 +185,9 @@ class Driver implements Quorum {
       return { ok: false, error: "busy", leader: this.config.nodeId };
     assert(!this.#core.isStepping, "no proposals from within a step");
     // Captured first, since a membership change may be appended immediately.
-    const place = { index: raft.log.last.index + 1, term: raft.term };
+    const diskOptions = { index: raft.log.last.index + 1, term: raft.term };
     this.#event({ kind: "propose", entry: { kind: "data", payload } });
-    return { ok: true, ...place };
+    return { ok: true, ...diskOptions };
   }
 
   readIndex(): Promise<ReadPoint> {
@@ -241,7 +241,7 @@ class Driver implements Quorum {
     this.#closed = true;
     this.#leaderless.end();
     this.#bootstrap.close();
-    this.place.diskSpace.close();
+    this.diskOptions.diskSpace.close();
     const ended = this.#core?.close();
     this.#peers.close();
     this.#reads.failAll();

@@ -8,7 +8,7 @@
  * used.
  */
 import { makeDirectoryDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { readIdentity, writeIdentity, type Identity } from "./store/meta-properties.js";
 import { decodeMembership, encodeMembership, everyone } from "./membership-codec-and-majority.js";
 import { SnapshotFiles } from "./store/snapshot-files.js";

@@ -1,7 +1,7 @@
 /** Validates a voter change and computes the resulting membership, and finds nodes to add as learners (KIP-853). */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { isSettled } from "./core/membership.js";
-import type { Raft } from "./core/state.js";
+import type { Raft } from "./core/raft-state.js";
 import { everyone, isQuorum } from "./membership-codec-and-majority.js";
 import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum-interfaces.js";
 import { memberKey, type Member, type MemberKey, type Membership } from "./types.js";

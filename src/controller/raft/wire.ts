@@ -28,7 +28,7 @@ export interface Hello {
 export type Envelope =
   | { readonly hello: Hello }
   | { readonly message: Message }
-  /** A part of a long message: message-fragments.ts. */
+  /** A part of a long message: envelope-reader.ts. */
   | { readonly part: { readonly last: boolean; readonly bytes: Uint8Array } };
 
 export class WireError extends Error {

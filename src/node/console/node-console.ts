@@ -11,7 +11,7 @@ import type { BrokerRole } from "../broker-role.js";
 import type { BrokerConfig } from "../config.js";
 import { cannotListen, isEverywhere, ownNames } from "../http-listener-helpers.js";
 import type { ClusterAccess } from "./worker-message-types.js";
-import { ApiThread } from "./worker-thread-manager.js";
+import { ApiThread } from "./api-thread.js";
 import { type ConsoleConfig, LISTENER } from "./config.js";
 import { serveConsole } from "./serve.js";
 import { consoleProof } from "../../broker/server/audit/console-origin-proof.js";

@@ -3,13 +3,13 @@
  * starting, and forwards API requests to that thread.
  *
  *   browser ──▶ origin-checks.ts ──▶ dist/page
- *                  └──▶ worker-thread-manager.ts ──▶ src/console/server
+ *                  └──▶ api-thread.ts ──▶ src/console/server
  *                                                       └──Kafka protocol, as the logged-in user──▶ brokers
  */
 import { createHash } from "node:crypto";
 import type { HttpServer } from "../../platform/host/http/metrics-health-server.js";
 import { pathBeside } from "../../platform/host/process/args-env-stdio.js";
-import { type Encoding, WebFiles } from "../../platform/host/http/static-files.js";
+import { type Encoding, WebFiles } from "../../platform/host/http/web-files.js";
 import {
   BODY_MAX_BYTES,
   serveWeb,

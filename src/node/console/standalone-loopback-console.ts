@@ -1,7 +1,7 @@
 /** A loopback console for a cluster without authentication, served by a separate process such as `kontiki dev`. */
 import type { Remote } from "../../platform/world/network.js";
 import type { ApiSettings, LogLine } from "./worker-message-types.js";
-import { ApiThread } from "./worker-thread-manager.js";
+import { ApiThread } from "./api-thread.js";
 import { serveConsole } from "./serve.js";
 
 export interface LocalConsole {

@@ -31,12 +31,12 @@ const DATA_DIRECTORIES: readonly (readonly [mount: string, data: string])[] = [
  * @param mounts the container's mount points
  * @throws SettingsError
  */
-export function addPlaces(values: Values, environment: Environment, mounts: readonly string[]): void {
+export function addDirectories(values: Values, environment: Environment, mounts: readonly string[]): void {
   if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataDirectory(mounts));
   addClientListeners(values, environment);
 }
 
-/** Adds the remaining defaults. Call it after `addPlaces`. */
+/** Adds the remaining defaults. Call it after `addDirectories`. */
 export function addDefaults(values: Values, environment: Environment): void {
   const fill = (name: string, value: string) => void (values.has(name) || values.set(name, value));
   const hasId = values.has("broker.id") || values.has("node.id"); // a multi-broker cluster must set ids

@@ -10,7 +10,7 @@ import { applyTakeover } from "../kafka-migration-marker-file.js";
 import { applyEscapes } from "../env-backslash-escapes.js";
 import { addBitnamiStores, addBitnamiUsers, BITNAMI_VARIABLES, bitnamiWarnings } from "./bitnami.js";
 import { withCommandResults } from "./shell-command-variables.js";
-import { addDefaults, addPlaces, type Environment } from "./defaults.js";
+import { addDefaults, addDirectories, type Environment } from "./defaults.js";
 import { type InitialState, topicsToCreate } from "./initial-topics-and-users.js";
 
 export interface Container {
@@ -91,7 +91,7 @@ export function imageSource(
       namingVariables(() => {
         const read = plain.read();
         for (const [name, value] of given.overrides ?? []) read.values.set(name, value);
-        addPlaces(read.values, environment, mounts);
+        addDirectories(read.values, environment, mounts);
         return read;
       }),
     settle: (read) =>

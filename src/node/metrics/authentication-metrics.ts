@@ -13,16 +13,24 @@ export function observeAuthentication(meter: Meter, listeners: ReadonlyMap<strin
     );
   observe("successful_authentication_total", "Connections whose client has authenticated.", (one) => one.succeeded);
   observe("failed_authentication_total", "Connections closed because authentication failed.", (one) => one.failed);
-  observe("successful_reauthentication_total", "Successful re-authentications.", (one) => one.succeededAnew);
+  observe(
+    "successful_reauthentication_total",
+    "Successful re-authentications.",
+    (one) => one.succeededReauthentications,
+  );
   observe(
     "failed_reauthentication_total",
     "Connections closed because re-authentication failed.",
-    (one) => one.failedAnew,
+    (one) => one.failedReauthentications,
   );
   observe("reauthentication_latency_avg", "Average duration of a re-authentication in milliseconds.", (one) =>
-    one.succeededAnew === 0 ? 0 : one.anewMs / one.succeededAnew,
+    one.succeededReauthentications === 0 ? 0 : one.reauthenticationMs / one.succeededReauthentications,
   );
-  observe("reauthentication_latency_max", "Longest re-authentication in milliseconds.", (one) => one.anewMaxMs);
+  observe(
+    "reauthentication_latency_max",
+    "Longest re-authentication in milliseconds.",
+    (one) => one.reauthenticationMaxMs,
+  );
   observe(
     "expired_connections_killed_count",
     "Connections closed because their session had expired.",

@@ -3,7 +3,7 @@
  * exporter rules and kafka_exporter. Each value is reported by exactly one node, so sums across nodes are correct.
  */
 import { producerMemory } from "../../broker/log/producers/producer-memory.js";
-import { Recent } from "../../platform/base/counter-rate-samples.js";
+import { RateSamples } from "../../platform/base/rate-samples.js";
 import type { BrokerListener } from "../../broker/server/broker-listener.js";
 import { quantileMs, type Times } from "../../broker/server/request-latency-histograms.js";
 import type { BrokerServices } from "../../broker/server/api-handler-dependencies.js";
@@ -16,7 +16,7 @@ import { labelText, samples, type Labels, type MetricType, type Read } from "../
 import { observeAuthentication } from "./authentication-metrics.js";
 import { observeCompaction } from "./compaction-metrics.js";
 import { observeDisks } from "./disk-metrics.js";
-import { EndOffsets } from "./lag-offset-lookup.js";
+import { EndOffsetCache } from "./end-offset-cache.js";
 import { observeGroups } from "./group-metrics.js";
 import { observeMemory } from "./memory-budget-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
@@ -84,7 +84,7 @@ export function observeBroker(broker: ObservedBroker): void {
     },
     byPartition,
   });
-  const ends = new EndOffsets(world, services.replicas, coordination, nodeId, interBrokerListener, tls);
+  const ends = new EndOffsetCache(world, services.replicas, coordination, nodeId, interBrokerListener, tls);
   observeShare(meter, { share: services.share, byPartition });
   observeShareLag(meter, {
     states: () => (coordination.leased ? services.shareState.states() : []),
@@ -225,11 +225,11 @@ function observeTraffic({ services, replicas }: ObservedBroker): void {
 
 function observeRequests({ services }: ObservedBroker): void {
   const { times, world } = services;
-  const recent = new Map<string, Recent<Float64Array>>();
+  const recent = new Map<string, RateSamples<Float64Array>>();
   const lately = (request: string, { buckets }: Times): Float64Array => {
     const nowMs = world.clock.nowMs();
     let known = recent.get(request);
-    if (known === undefined) recent.set(request, (known = new Recent(nowMs, new Float64Array(buckets.length))));
+    if (known === undefined) recent.set(request, (known = new RateSamples(nowMs, new Float64Array(buckets.length))));
     const before = known.before(nowMs, () => buckets.slice()).totals;
     return buckets.map((count, i) => count - (before[i] ?? 0));
   };

@@ -6,7 +6,7 @@ import type { DiskSpaceState } from "../../broker/log/directory/free-space-level
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
 import { samples, type Scrape } from "../../platform/world/metrics-interface.js";
 import { within } from "../../platform/world/promise-timeout.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 /** The timeout for measuring a disk. A hung disk is omitted instead of blocking the scrape. */
 const DISK_MS = 500;

@@ -7,7 +7,7 @@ import type { GroupSummary } from "../../broker/groups/describe.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { SampleTable, type Meter, type Scrape } from "../../platform/world/metrics-interface.js";
 import { consumerLag } from "../../protocol/records/consumer-lag.js";
-import { type EndOffsets, keyOf } from "./lag-offset-lookup.js";
+import { type EndOffsetCache, keyOf } from "./end-offset-cache.js";
 
 const METRICS = {
   members: { name: "kafka_consumergroup_members", help: "Members of this group." },
@@ -47,7 +47,7 @@ interface Offset {
 
 export interface ObservedGroups {
   readonly groups: () => Iterable<GroupSummary>;
-  readonly ends: Pick<EndOffsets, "find">;
+  readonly ends: Pick<EndOffsetCache, "find">;
   /** If false, only per-topic sums are reported. */
   readonly byPartition: () => boolean;
 }
@@ -59,7 +59,7 @@ export function observeGroups(meter: Meter, observed: ObservedGroups, detailedMa
 }
 
 /** Finds the partitions that groups consume, and copies up to `detailedMax` offsets, starting with non-empty groups. */
-async function survey(groups: ObservedGroups["groups"], detailedMax: number, scrape: Scrape) {
+async function collect(groups: ObservedGroups["groups"], detailedMax: number, scrape: Scrape) {
   const wanted = new Map<string, Set<number>>();
   const detailed = new Map<string, readonly Offset[]>();
   let left = detailedMax;
@@ -85,7 +85,7 @@ function offsetsOf({ offsets, uncommitted }: GroupSummary): readonly Offset[] {
 
 async function readGroups({ groups, ends, byPartition }: ObservedGroups, detailedMax: number, scrape: Scrape) {
   const each = byPartition();
-  const { wanted, detailed } = await survey(groups, detailedMax, scrape);
+  const { wanted, detailed } = await collect(groups, detailedMax, scrape);
   const found = await ends.find(wanted);
   const table = (...labels: string[]) => new SampleTable(["consumergroup", ...labels]);
   const [members, current, lag] = [table(), table("topic", "partition"), table("topic", "partition")];

@@ -1,7 +1,7 @@
 /** Metrics for each share (category) of the memory budget. */
 import type { MemoryShare } from "../../platform/world/memory-budget.js";
 import { samples } from "../../platform/world/metrics-interface.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 export function observeMemory({ meter, memoryBudget }: Pick<World, "meter" | "memoryBudget">): void {
   const observe = (name: string, help: string, read: (share: MemoryShare) => number) =>

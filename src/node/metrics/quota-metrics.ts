@@ -3,7 +3,7 @@
  * for every client that has connected, while Kontiki reports only the most recent clients.
  */
 import type { ClientQuotas } from "../../broker/server/quotas/client-quotas.js";
-import type { Account } from "../../broker/server/quotas/client-usage-tracking.js";
+import type { Account } from "../../broker/server/quotas/quota-accounts.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { samples, type Meter } from "../../platform/world/metrics-interface.js";
 

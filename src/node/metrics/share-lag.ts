@@ -5,12 +5,12 @@
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { DELIVERY_STATE, type SharePartitionKey, type ShareState } from "../../broker/share/persister.js";
 import { SampleTable, type Meter, type Scrape } from "../../platform/world/metrics-interface.js";
-import { keyOf, type Bounds, type EndOffsets } from "./lag-offset-lookup.js";
+import { keyOf, type Bounds, type EndOffsetCache } from "./end-offset-cache.js";
 
 export interface ObservedShareStates {
   readonly states: () => Iterable<SharePartitionKey & ShareState>;
   readonly topicName: (topicId: Uuid) => string | null;
-  readonly ends: Pick<EndOffsets, "find">;
+  readonly ends: Pick<EndOffsetCache, "find">;
   /** If false, the share partitions that this broker coordinates are summed by topic. */
   readonly byPartition: () => boolean;
 }

@@ -1,5 +1,5 @@
 /** Share partition and share session metrics, reported by partition leaders under Strimzi's JMX exporter names. */
-import type { RequestCounts } from "../../broker/share/metric-counts.js";
+import type { RequestCounts } from "../../broker/share/share-counts.js";
 import { countOf, isDone, type InFlight } from "../../broker/share/in-flight/ranges.js";
 import type { SharePartition } from "../../broker/share/share-partition.js";
 import type { SharePartitions } from "../../broker/share/share-partitions.js";

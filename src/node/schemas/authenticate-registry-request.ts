@@ -43,10 +43,9 @@ async function logIn(
     return unauthorized(`authenticate with your cluster credentials, using ${[...new Set(ways)].join(" or ")}`);
   }
   const client = { listener: name, remoteHost: host };
-  const verdict = await authenticator.logIn(security.sasl, client, credentials, () => !gone.aborted);
-  if (verdict === null)
-    return registryError(429, "Too many authentication attempts are pending: try again in a moment");
-  if (verdict.ok) return { type: "User", name: verdict.user };
+  const result = await authenticator.logIn(security.sasl, client, credentials, () => !gone.aborted);
+  if (result === null) return registryError(429, "Too many authentication attempts are pending: try again in a moment");
+  if (result.ok) return { type: "User", name: result.user };
   return unauthorized("token" in credentials ? "the token is not valid" : "wrong user name or password");
 }
 

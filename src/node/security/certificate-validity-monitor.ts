@@ -1,7 +1,7 @@
 /** Tests the certificates of listeners at startup and before each renewal, and reports their state. */
 import type { CertificateFinding } from "../../broker/server/metrics/build-and-metrics-types.js";
 import type { TlsMaterial } from "../../platform/world/tls-option-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { SettingsError } from "../settings.js";
 import { defectsOf, inspect, type Inspection, renewalObstacle, trustStoreWarnings } from "./certificate-defects.js";
 import type { CertificateUse } from "./certificate-roles.js";

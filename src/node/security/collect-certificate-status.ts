@@ -9,7 +9,7 @@ import { callOnce, serveCalls } from "../../controller/coordination/calls/single
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import { probeNode } from "../../platform/host/rpc/grpc-tls-connect.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { NodeConfig } from "../config.js";
 import type { ControllerRole } from "../controller-role.js";
 import type { ProcessConfig } from "../process-config.js";

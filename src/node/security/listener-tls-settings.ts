@@ -7,7 +7,7 @@ import type { TlsIdentity, TlsServerOptions, TlsVersion } from "../../platform/w
 import { listOf } from "../../controller/metadata/parse-setting-value.js";
 import { SettingsError, type Settings } from "../settings.js";
 import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
-import { KeyStores } from "./reloading-key-stores.js";
+import { ReloadingKeyStores } from "./reloading-key-stores.js";
 import type { SettingText } from "./tls-material.js";
 
 /**
@@ -21,7 +21,7 @@ export function tlsSecurity(settings: Settings, listener: string, protocol: Secu
   const asks = protocol === "SSL" || settings.isOwn("ssl.client.auth");
   // Settings validation allows no other value.
   const clients = (asks ? settings.text("ssl.client.auth") : "none") as TlsServerOptions["clients"];
-  const stores = prefixed(listener, () => new KeyStores(value));
+  const stores = prefixed(listener, () => new ReloadingKeyStores(value));
   return {
     current: () => stores.state().material,
     state: () => stores.state(),
@@ -71,7 +71,7 @@ export function tlsIdentity(
   value: SettingText,
   has: (name: BrokerSettingName) => boolean = (name) => value(name) !== null,
 ): TlsIdentity & { readonly checksNames: boolean } {
-  const stores = new KeyStores(value);
+  const stores = new ReloadingKeyStores(value);
   return { current: () => stores.state().material, ...versionsAndCiphers(value, has), checksNames: checksNames(value) };
 }
 

@@ -6,7 +6,7 @@ import { X509Certificate } from "node:crypto";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { wallMs } from "../../platform/host/disk/read-user-file.js";
 import type { TlsMaterial } from "../../platform/world/tls-option-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { CertificateState, MaterialTest } from "../../protocol/security/listener-security.js";
 import {
   decryptStores,
@@ -23,7 +23,7 @@ export const POLL_MS = 5_000;
 /** Rejected files are tried again, because a certificate that is not valid yet becomes valid without changing. */
 const RETRY_MS = 30_000;
 
-export class KeyStores {
+export class ReloadingKeyStores {
   /** The content from which `#state.material` was loaded. */
   #source: TlsSource;
   #state: CertificateState;

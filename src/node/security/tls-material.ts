@@ -8,7 +8,7 @@ import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { readStoreFile } from "../../platform/host/disk/read-user-file.js";
 import { subjectOf } from "../../platform/host/tls/certificate-subject-names.js";
 import type { TlsMaterial } from "../../platform/world/tls-option-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
 import { type Pkcs12, preloadPkcs12, readPkcs12 } from "../../platform/host/tls/pkcs12.js";

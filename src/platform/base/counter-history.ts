@@ -12,10 +12,10 @@ const STEP_MS = SPANS["5m"].stepMs;
 export const spanStartMs = ({ stepMs, steps }: Span, nowMs: number): number =>
   (Math.floor(nowMs / stepMs) - steps + 1) * stepMs;
 
-/** The duration that `History.lately` covers: 10 to 20 s. */
+/** The duration that `CounterHistory.lately` covers: 10 to 20 s. */
 export const latelyMs = (nowMs: number): number => STEP_MS + (nowMs % STEP_MS);
 
-export class History {
+export class CounterHistory {
   /** The counters of the current step, which began at `#startMs`. */
   readonly #amounts: number[];
   #startMs = 0;
@@ -84,6 +84,6 @@ export class History {
   }
 }
 
-/** Creates zeroed sums for `History.sumInto`. */
+/** Creates zeroed sums for `CounterHistory.sumInto`. */
 export const noSums = (width: number, { steps }: Span): readonly number[][] =>
   Array.from({ length: width }, () => Array.from({ length: steps }, () => 0));

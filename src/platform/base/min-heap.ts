@@ -1,5 +1,5 @@
 /** A binary min-heap. The order of equal items is undefined: give each a sequence number. */
-export class Heap<Item> {
+export class MinHeap<Item> {
   readonly #items: Item[] = [];
 
   constructor(readonly before: (a: Item, b: Item) => boolean) {}

@@ -8,7 +8,7 @@ export interface RackedBroker {
 /** A broker without a rack might share one: it ranks after an unused rack, and before a rack that has a replica. */
 const UNKNOWN = 0.5;
 
-export class Racks {
+export class RackSpread {
   readonly #byBroker: ReadonlyMap<number, string | null>;
 
   /** @param brokers includes fenced and cordoned brokers, because their replicas occupy a rack too */

@@ -1,8 +1,8 @@
 /** The part of a World that a client library needs inside another program: no disk, no log, no threads. */
 import { WorldRandom } from "../world/random.js";
-import type { World } from "../world/side-effects-interface.js";
+import type { World } from "../world/world.js";
 import { HostClock } from "./clock.js";
-import { HostLifetime } from "./process/async-halt-guard.js";
+import { HostLifetime } from "./process/host-lifetime.js";
 import { HostNetwork } from "./network/network.js";
 import { SYSTEM_RANDOM } from "./random.js";
 import { realProcess } from "./real-timers.js";

@@ -2,10 +2,10 @@
  * The Node.js implementation of Clock. All of a World's timers share one heap and one Node timer. Node keeps a list per
  * duration and truncates fractions, so its own timers can fire out of order or early.
  */
-import { Heap } from "../base/min-heap.js";
+import { MinHeap } from "../base/min-heap.js";
 import type { Clock, Timer } from "../world/clock.js";
 import { never } from "../world/halt-guard.js";
-import type { HostLifetime } from "./process/async-halt-guard.js";
+import type { HostLifetime } from "./process/host-lifetime.js";
 import { clearTimeout, realNowMs, setImmediate, setTimeout } from "./real-timers.js";
 
 const LONGEST_WAIT_MS = 0x7fffffff; // setTimeout's maximum; longer timers are re-armed
@@ -27,7 +27,7 @@ interface Planned {
 }
 
 export class HostClock implements Clock {
-  #timers = new Heap<Planned>(isBefore);
+  #timers = new MinHeap<Planned>(isBefore);
   #created = 0;
   #cancelled = 0;
   #armed: NodeJS.Timeout | null = null;
@@ -146,7 +146,7 @@ export class HostClock implements Clock {
     if (planned.isDue) return;
     this.#cancelled++;
     if (this.#cancelled < SWEEP_FROM || this.#cancelled * 2 < this.#timers.size) return;
-    const kept = new Heap<Planned>(isBefore);
+    const kept = new MinHeap<Planned>(isBefore);
     for (let one = this.#timers.pop(); one !== undefined; one = this.#timers.pop()) if (one.fn !== null) kept.push(one);
     this.#timers = kept;
     this.#cancelled = 0;
@@ -154,7 +154,7 @@ export class HostClock implements Clock {
 
   #end(): void {
     if (this.#armed !== null) clearTimeout(this.#armed);
-    this.#timers = new Heap<Planned>(isBefore);
+    this.#timers = new MinHeap<Planned>(isBefore);
   }
 }
 

@@ -2,23 +2,23 @@
  * Builds the World of one role from the parts of host/. In a process of its own, `onHalt` ends the process; in an
  * in-process cluster only this role ends, and a restarted one gets a new World.
  */
-import { EventRing } from "../world/recent-events-buffer.js";
+import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/halt-guard.js";
 import type { LogFields } from "../world/logger.js";
 import { MemoryBudget } from "../world/memory-budget.js";
 import type { Labels } from "../world/metrics-interface.js";
 import { WorldRandom } from "../world/random.js";
-import { type Carrier, CarrierRpc } from "../world/rpc-transport-adapter.js";
-import { Slices } from "../world/time-slices.js";
-import type { World } from "../world/side-effects-interface.js";
+import { type Carrier, CarrierRpc } from "../world/carrier-rpc.js";
+import { TimeSlices } from "../world/time-slices.js";
+import type { World } from "../world/world.js";
 import { HostClock } from "./clock.js";
 import { HostDisk } from "./disk/disk.js";
 import { MORE_FILES } from "./disk/file-error-mapping.js";
 import type { SyncClass } from "./disk/io-scheduler.js";
-import { HostLifetime } from "./process/async-halt-guard.js";
+import { HostLifetime } from "./process/host-lifetime.js";
 import { memoryLimits } from "./process/memory-limits.js";
 import type { LogSink } from "./logging/logger.js";
-import { HostMeter, type MetricSnapshot } from "./metrics/scrape-collector.js";
+import { HostMeter, type MetricSnapshot } from "./metrics/host-meter.js";
 import { HostNetwork, type NetworkOptions } from "./network/network.js";
 import { openWorldObjectStore } from "./object-store/open.js";
 import { isModule, type Jobs, makeOffload } from "./threads/worker-job-pool.js";
@@ -81,7 +81,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
     events: new EventRing(clock),
     meter,
     memoryBudget: new MemoryBudget(memoryLimits()),
-    slices: new Slices(clock, (promise) => own(promise, "sliced work")),
+    slices: new TimeSlices(clock, (promise) => own(promise, "sliced work")),
     ...makeOffload(life, options.jobs ?? {}),
     openObjectStore: (url) => openWorldObjectStore(life, url, isModule(options.jobs ?? {})),
     watchThread: (onPause) => watchThread(life, onPause),

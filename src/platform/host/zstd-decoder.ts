@@ -3,7 +3,7 @@
  * output buffer for every frame, which costs more than decoding a small batch.
  */
 import { lazy } from "../base/lazy-package-loader.js";
-import type { ZstdDecoder } from "../world/side-effects-interface.js";
+import type { ZstdDecoder } from "../world/world.js";
 import { type Library, withSystemLibrary } from "./libc-loader.js";
 
 /** Compression levels up to 19 need no more. Only the pages that a frame fills become resident. */

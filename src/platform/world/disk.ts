@@ -3,7 +3,7 @@
  * truncate. Calls that may wait for a device are awaited: sync, cold read, rename, unlink, directory sync, list, lock,
  * free space. Paths are absolute, or relative to the Disk's root; separators are `/`.
  */
-import type { FileRegion } from "../base/lazy-file-region.js";
+import type { FileRegion } from "../base/deferred-bytes.js";
 
 export type { FileRegion };
 export interface Disk {
@@ -20,7 +20,7 @@ export interface Disk {
    */
   readonly openFilesMax?: number;
   /**
-   * The size of each file that reserves space for small writes on a full disk (disk-space-reserve.ts). Default: 0, no
+   * The size of each file that reserves space for small writes on a full disk (ballast-file.ts). Default: 0, no
    * file.
    */
   readonly ballastBytes?: number;

@@ -1,6 +1,6 @@
-/** Handling of full disks: a Disk wrapper that releases reserved space (disk-space-reserve.ts), and retry helpers. */
+/** Handling of full disks: a Disk wrapper that releases reserved space (ballast-file.ts), and retry helpers. */
 import { override } from "../base/method-override-proxy.js";
-import type { Ballast } from "./disk-space-reserve.js";
+import type { BallastFile } from "./ballast-file.js";
 import type { Clock } from "./clock.js";
 import { DiskFault, isExhausted, isFull, type Disk, type DiskFile, type FileRegion } from "./disk.js";
 
@@ -40,7 +40,7 @@ export async function unlessExhausted(step: () => unknown): Promise<boolean> {
 }
 
 export interface BallastUse {
-  readonly ballast: Pick<Ballast, "givePiece">;
+  readonly ballast: Pick<BallastFile, "givePiece">;
   /** Whether the file holds bulk data, whose writes may not use the ballast. */
   isBulk(path: string): boolean;
   /** Called when an operation runs out of space, even if the ballast then lets it succeed. */

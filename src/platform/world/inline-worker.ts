@@ -1,6 +1,6 @@
 /** A dedicated worker without its own thread. Jobs run sequentially in the caller's thread, and share their memory. */
 import { never } from "./halt-guard.js";
-import type { OffloadMemory, OwnWorker } from "./side-effects-interface.js";
+import type { OffloadMemory, OwnWorker } from "./world.js";
 
 /** @param runWith makes the function that runs one job with that memory */
 export function inlineWorker(runWith: (memory: OffloadMemory) => OwnWorker["run"]): OwnWorker {

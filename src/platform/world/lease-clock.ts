@@ -3,7 +3,7 @@
  * against it is added to the age. A backward step counts too, because it may conceal a suspend. A step without a
  * suspend only ends a lease early.
  */
-import type { World } from "./side-effects-interface.js";
+import type { World } from "./world.js";
 
 /** The wall clock has whole milliseconds, and the two clocks are not read at the same instant. */
 const NOISE_MS = 2;

@@ -7,7 +7,7 @@
  * limit plus one lease.
  */
 import type { MemoryShare } from "./memory-budget.js";
-import type { World } from "./side-effects-interface.js";
+import type { World } from "./world.js";
 
 /** The sum of the leases of one client. */
 export interface Holder {

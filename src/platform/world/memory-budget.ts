@@ -5,7 +5,7 @@
  * All kinds of state have one limit, and `MemoryShare.admits` is the one rule for it. Requests, responses and
  * connections borrow what state leaves unused.
  */
-import { ClientUsage, type MemoryClient } from "./per-client-memory-usage.js";
+import { ClientMemoryUsage, type MemoryClient } from "./client-memory-usage.js";
 import {
   OWN_NAMES,
   ownLimitBytes,
@@ -75,7 +75,7 @@ export class MemoryShare {
   ledger: object | null = null;
   /** A memory-independent limit, if that is the limit that the share is closest to reaching. */
   fixedLimit: () => { readonly name: string; readonly fillRatio: number } | null = () => null;
-  readonly clients = new ClientUsage();
+  readonly clients = new ClientMemoryUsage();
   /** The node sets these two, since a share has no clock and no logger. */
   onRejection: ((client: MemoryClient) => void) | null = null;
   lastRejection: { readonly client: MemoryClient; readonly atMs: number } | null = null;

@@ -60,7 +60,7 @@ export interface Network {
     readonly port: number;
     readonly timeoutMs: number;
     readonly tls?: TlsClientOptions;
-    readonly anew?: boolean;
+    readonly forceNew?: boolean;
   }): Promise<Connection>;
   /** Sets the host names to keep resolved, so that connections to them need not wait for DNS, even during an outage. */
   prepare(hosts: readonly string[]): void;

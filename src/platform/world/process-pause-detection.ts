@@ -3,7 +3,7 @@
  * one.
  */
 import type { Timer } from "./clock.js";
-import type { World } from "./side-effects-interface.js";
+import type { World } from "./world.js";
 
 const PAUSE_MS = 250;
 

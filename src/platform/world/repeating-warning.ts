@@ -5,7 +5,7 @@ const FIRST_MS = 3_000;
 const TIMES = 4;
 const MAX_MS = 600_000;
 
-export class Reminder {
+export class RepeatingWarning {
   #timer: Timer | null = null;
 
   constructor(

@@ -1,5 +1,5 @@
 /** Measures fsyncs and records slow ones as events. They explain follower lag, whose cause the leader cannot see. */
-import type { EventRing } from "./recent-events-buffer.js";
+import type { EventRing } from "./event-ring.js";
 
 export const SLOW_SYNC_MS = 1_000;
 

@@ -14,7 +14,7 @@ export async function dialOnce(
 ): Promise<DialEnd> {
   try {
     // Resolve the name again, because a refused connection at a stale address would prove nothing.
-    const connection = await network.connect({ host: address.host, port: address.port, timeoutMs, anew: true });
+    const connection = await network.connect({ host: address.host, port: address.port, timeoutMs, forceNew: true });
     const end = inspect === undefined ? null : await inspect(connection);
     connection.destroy();
     return end;

@@ -12,7 +12,7 @@
  * name does not delay a task with another.
  */
 import type { Clock } from "./clock.js";
-import { WorkTimes } from "./event-loop-time-accounting.js";
+import { WorkTimes } from "./work-times.js";
 
 const SLICE_MS = 5;
 /** Steps end a slice too, because work takes no time in a simulation. */
@@ -32,7 +32,7 @@ interface Waiter {
   readonly resume: () => void;
 }
 
-export class Slices {
+export class TimeSlices {
   readonly times = new WorkTimes();
   /** The task whose synchronous run is being timed. */
   #running: string | null = null;

@@ -37,8 +37,8 @@ export function schemaUses(section: Uint8Array, count: number, parts: readonly R
       const at = part === "key" ? cursor.keyAt : cursor.valueAt;
       const id = header === null ? schemaIdAt(section, at, bytes) : schemaIdAt(header, 0, header.length);
       if (id === null) {
-        const place = header === null ? `the ${part}` : `the header ${SCHEMA_ID_HEADERS[part]}`;
-        throw new RecordFault(`${place} ${NO_SCHEMA_ID}, which ${validationSetting(part)} requires`, index);
+        const location = header === null ? `the ${part}` : `the header ${SCHEMA_ID_HEADERS[part]}`;
+        throw new RecordFault(`${location} ${NO_SCHEMA_ID}, which ${validationSetting(part)} requires`, index);
       }
       if (seen[part].has(id)) continue;
       if (uses.length === SCHEMA_USES_MAX)

@@ -10,7 +10,7 @@
  *   21  attributes                          57  record count
  *   23  last offset delta                   61  records
  *
- * record-reader.ts reads the records, batch-builder.ts builds batches, validate-produced-batch.ts validates produced
+ * record-reader.ts reads the records, build-batch.ts builds batches, validate-produced-batch.ts validates produced
  * batches on the leader, and compression-codecs.ts handles compression.
  */
 import { assert } from "../../platform/base/assert.js";

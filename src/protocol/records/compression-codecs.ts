@@ -6,12 +6,12 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { isErrorNamed } from "../../platform/base/cross-realm-type-checks.js";
 import { asBuffer, CODECS, type CodecName } from "./batch.js";
 import { lz4Compress, lz4Decompress } from "./lz4.js";
-import { Scratch, unpooledBytes } from "./scratch-buffer.js";
+import { ScratchBuffer, unpooledBytes } from "./scratch-buffer.js";
 import { snappyCompress, snappyDecompress } from "./snappy.js";
 import { zstdCompress, zstdDecompress } from "./zstd.js";
-import { CodecError } from "./compression-error.js";
+import { CodecError } from "./codec-error.js";
 
-export { CodecError } from "./compression-error.js";
+export { CodecError } from "./codec-error.js";
 export { initZstd as initCodecs } from "./zstd.js";
 
 export function codecName(code: number): CodecName {
@@ -22,7 +22,7 @@ export function codecName(code: number): CodecName {
 
 interface Codec {
   compress(bytes: Uint8Array): Uint8Array;
-  decompress(bytes: Uint8Array, maxBytes: number, scratch?: Scratch): Uint8Array;
+  decompress(bytes: Uint8Array, maxBytes: number, scratch?: ScratchBuffer): Uint8Array;
 }
 
 const BY_NAME: { readonly [name in CodecName]: Codec } = {
@@ -49,7 +49,7 @@ export function withDecompressed<Result>(
   maxBytes: number,
   read: (plain: Uint8Array) => Result,
 ): Result {
-  const scratch = new Scratch(maxBytes);
+  const scratch = new ScratchBuffer(maxBytes);
   try {
     return read(BY_NAME[codec].decompress(bytes, maxBytes, scratch));
   } finally {
@@ -63,7 +63,7 @@ export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
 
 // Concatenated gzip members are decoded as one stream, as RFC 1952 specifies.
 
-function gunzip(bytes: Uint8Array, maxBytes: number, scratch?: Scratch): Uint8Array {
+function gunzip(bytes: Uint8Array, maxBytes: number, scratch?: ScratchBuffer): Uint8Array {
   const maxOutputLength = Math.max(1, maxBytes);
   try {
     if (scratch === undefined) return gunzipSync(bytes, { maxOutputLength });

@@ -1,7 +1,7 @@
 /** Control records, such as transaction markers. A control batch holds one, and applications never see it. */
 import { ControlRecordTypeSchema, EndTxnMarker } from "../wire/internal/control-records.js";
 import { decodeVersioned, encodeVersioned } from "../wire/internal/version-prefix.js";
-import { buildBatch } from "./batch-builder.js";
+import { buildBatch } from "./build-batch.js";
 import type { RecordView } from "./record-reader.js";
 
 /** Indexed by the type number in the record's key. */

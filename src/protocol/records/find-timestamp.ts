@@ -1,5 +1,5 @@
 /** Finds a record by its timestamp within one batch, in a worker thread if the batch is large when decompressed. */
-import type { OffloadParameters, World } from "../../platform/world/side-effects-interface.js";
+import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { readBatchHeader } from "./batch.js";
 import { CodecError, initCodecs } from "./compression-codecs.js";
 import { hasManyFrames, INLINE_BYTES } from "./inline-decompression-limits.js";

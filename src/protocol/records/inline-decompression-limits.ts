@@ -2,7 +2,7 @@
 import { errorCode } from "../../platform/base/cross-realm-type-checks.js";
 import { isWorkerFailure } from "../../platform/world/worker-failure.js";
 import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";
-import { CodecError } from "./compression-error.js";
+import { CodecError } from "./codec-error.js";
 import { zstdFrames } from "./zstd-frames.js";
 
 /** Decompressing and reading this much takes a few milliseconds. */

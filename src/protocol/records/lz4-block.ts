@@ -3,7 +3,7 @@
  * package, and also distinguishes a corrupt block from an oversized block.
  */
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./compression-error.js";
+import { CodecError } from "./codec-error.js";
 
 /** For fewer bytes a loop is faster than a call to copy. */
 const COPY_FROM_BYTES = 48;

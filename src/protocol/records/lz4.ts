@@ -4,9 +4,9 @@
  */
 import { lazy } from "../../platform/base/lazy-package-loader.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./compression-error.js";
+import { CodecError } from "./codec-error.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
-import { Scratch } from "./scratch-buffer.js";
+import { ScratchBuffer } from "./scratch-buffer.js";
 import { wasmLz4Block } from "./wasm-block-decoders.js";
 
 const MAGIC = 0x184d2204;
@@ -59,9 +59,15 @@ export const nativeLz4 = lazy((): Lz4Blocks | null => {
 const best = lazy((): Lz4Blocks => nativeLz4() ?? plainLz4);
 
 /** @param blocks a block decoder, or scratch memory to decode into (which bypasses the native package) */
-export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Blocks | Scratch = best()): Uint8Array {
+export function lz4Decompress(
+  bytes: Uint8Array,
+  maxBytes: number,
+  blocks: Lz4Blocks | ScratchBuffer = best(),
+): Uint8Array {
   const decode: Lz4Blocks["decompress"] = (block, limit, over) =>
-    blocks instanceof Scratch ? decodeInto(block, blocks.reserve(limit), over) : blocks.decompress(block, limit, over);
+    blocks instanceof ScratchBuffer
+      ? decodeInto(block, blocks.reserve(limit), over)
+      : blocks.decompress(block, limit, over);
   const input = asBuffer(bytes);
   const out: Uint8Array[] = [];
   let total = 0;
@@ -105,7 +111,7 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Bl
       const plain = isStored ? block : decode(block, limit, over);
       total += plain.length;
       if (total > maxBytes) throw tooLarge();
-      if (!(blocks instanceof Scratch)) {
+      if (!(blocks instanceof ScratchBuffer)) {
         if (plain.length > 0) out.push(plain);
       } else if (isStored) blocks.append(plain);
       else blocks.advance(plain.length);
@@ -115,7 +121,7 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Bl
       at += 4;
     }
   } while (at < input.length);
-  if (blocks instanceof Scratch) return blocks.bytes;
+  if (blocks instanceof ScratchBuffer) return blocks.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
 }
 

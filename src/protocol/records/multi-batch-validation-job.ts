@@ -1,5 +1,5 @@
 /** Validates several batches in one job, because a message to a thread costs about as much as a small batch. */
-import type { Job, OwnWorker, ZstdDecoder } from "../../platform/world/side-effects-interface.js";
+import type { Job, OwnWorker, ZstdDecoder } from "../../platform/world/world.js";
 import { initCodecs } from "./compression-codecs.js";
 import { hasManyFrames, INLINE_BYTES } from "./inline-decompression-limits.js";
 import { packOutput, unpackOutput } from "./worker-job-output.js";
@@ -19,7 +19,7 @@ export interface GroupMember {
 }
 
 /** Null if the batch cannot be accepted unchanged. The caller then validates that batch individually. */
-export type GroupVerdict = Accepted | null;
+export type GroupValidationResult = Accepted | null;
 
 interface Layout {
   readonly rules: ProduceRules[];
@@ -31,7 +31,7 @@ export async function validateGroup(
   worker: OwnWorker,
   group: readonly GroupMember[],
   staging: Uint8Array,
-): Promise<readonly GroupVerdict[]> {
+): Promise<readonly GroupValidationResult[]> {
   const layout: Layout = { rules: [], batches: [] };
   let end = 0;
   for (const { bytes, rules } of group) {
@@ -43,7 +43,7 @@ export async function validateGroup(
   }
   const text = JSON.stringify({ ...layout, rules: layout.rules.map(withFiniteLimits) });
   const output = await worker.run(VALIDATE_GROUP_JOB, staging.subarray(0, end), { layout: text });
-  return unpackOutput<GroupVerdict[]>(output).facts;
+  return unpackOutput<GroupValidationResult[]>(output).facts;
 }
 
 function includes(all: ProduceRules, part: ProduceRules): boolean {
@@ -64,15 +64,15 @@ export function validateGroupJob(zstd?: ZstdDecoder): Job {
     await initCodecs();
     const layout = JSON.parse(String(parameters["layout"])) as Layout;
     let start = 0;
-    const verdicts = layout.batches.map(([end, rulesIndex]): GroupVerdict => {
+    const results = layout.batches.map(([end, rulesIndex]): GroupValidationResult => {
       const bytes = input.subarray(start, end);
       start = end;
       if (hasManyFrames(bytes)) return null;
       const rules = layout.rules[rulesIndex] as ProduceRules;
       const memoryBytes = Math.min(rules.memoryBytes ?? Infinity, Math.max(INLINE_BYTES, bytes.length * EXPANSION_MAX));
-      const verdict = checkProduce(bytes, { ...rules, memoryBytes }, zstd);
-      return verdict.ok && verdict.rebuilt === null ? verdict : null;
+      const result = checkProduce(bytes, { ...rules, memoryBytes }, zstd);
+      return result.ok && result.rebuilt === null ? result : null;
     });
-    return packOutput(verdicts, []);
+    return packOutput(results, []);
   };
 }

@@ -10,7 +10,7 @@ const GROWTH = 4;
 
 const reused = lazy(() => Buffer.allocUnsafeSlow(REUSED_BYTES));
 
-/** Returns up to `bytes` of the shared buffer that every `Scratch` uses initially. */
+/** Returns up to `bytes` of the shared buffer that every `ScratchBuffer` uses initially. */
 export const reusedMemory = (bytes: number): Buffer => reused().subarray(0, bytes);
 
 /** A buffer of this size is never allocated from Node's shared pool. */
@@ -23,7 +23,7 @@ function free({ buffer }: Uint8Array): void {
 }
 
 /** A growable output buffer. All instances share their initial memory, so a thread can use only one at a time. */
-export class Scratch {
+export class ScratchBuffer {
   #memory: Buffer = reused();
   #length = 0;
 

@@ -5,8 +5,8 @@
  */
 import { lazy } from "../../platform/base/lazy-package-loader.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./compression-error.js";
-import { Scratch } from "./scratch-buffer.js";
+import { CodecError } from "./codec-error.js";
+import { ScratchBuffer } from "./scratch-buffer.js";
 import { wasmSnappyBlock } from "./wasm-block-decoders.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
@@ -45,7 +45,7 @@ export const plainSnappy = lazy((): SnappyBlocks => {
 export function snappyDecompress(
   bytes: Uint8Array,
   maxBytes: number,
-  blocks: SnappyBlocks | Scratch = nativeSnappy() ?? plainSnappy(),
+  blocks: SnappyBlocks | ScratchBuffer = nativeSnappy() ?? plainSnappy(),
 ): Uint8Array {
   const input = asBuffer(bytes);
   if (input.length < MAGIC.length || !input.subarray(0, MAGIC.length).equals(MAGIC))
@@ -61,22 +61,22 @@ export function snappyDecompress(
     if (size < 0 || size > input.length - at) throw new CodecError("corrupt", "incomplete snappy chunk");
     const plain = block(input.subarray(at, at + size), maxBytes - total, blocks);
     total += plain.length;
-    if (plain.length > 0 && !(blocks instanceof Scratch)) out.push(plain);
+    if (plain.length > 0 && !(blocks instanceof ScratchBuffer)) out.push(plain);
     at += size;
   }
-  if (blocks instanceof Scratch) return blocks.bytes;
+  if (blocks instanceof ScratchBuffer) return blocks.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
 }
 
 /** Checks the length that a block claims before it allocates memory for it. */
-function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks | Scratch): Uint8Array {
+function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks | ScratchBuffer): Uint8Array {
   const { claimed, at } = readLength(input);
   if (claimed > maxBytes)
     throw new CodecError("too-large", `more than the ${maxBytes} bytes that are allowed when decompressed`);
   // 64 output bytes require at least 2 input bytes.
   if (claimed > input.length * 64) throw new CodecError("corrupt", "snappy block claims an impossible length");
   try {
-    if (!(blocks instanceof Scratch)) return blocks.decompress(input);
+    if (!(blocks instanceof ScratchBuffer)) return blocks.decompress(input);
     const plain = blocks.reserve(claimed);
     if (wasmSnappyBlock(input.subarray(at), plain) !== claimed) decodeBlock(input, plain);
     blocks.advance(claimed);

@@ -4,7 +4,7 @@
  * local id. Their offsets must be contiguous, because followers accept gaps only below the high watermark.
  */
 import type { ErrorName } from "../wire/errors.js";
-import type { OffloadParameters, World } from "../../platform/world/side-effects-interface.js";
+import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { CODECS, HEADER_BYTES, isIntact, readBatchHeader, splitBatches, type BatchHeader } from "./batch.js";
 import { CodecError, initCodecs } from "./compression-codecs.js";
 import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-decompression-limits.js";

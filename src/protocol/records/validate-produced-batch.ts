@@ -4,7 +4,7 @@
  * worker thread (validation-worker-job.ts). The calling thread applies the result.
  */
 import type { MemoryLimits } from "../../platform/world/memory-budget-split.js";
-import type { ZstdDecoder } from "../../platform/world/side-effects-interface.js";
+import type { ZstdDecoder } from "../../platform/world/world.js";
 import type { RecordPart } from "../schemas/schema-id-framing.js";
 import type { ErrorName } from "../wire/errors.js";
 import {
@@ -21,7 +21,7 @@ import {
   type BatchHeader,
   type CodecName,
 } from "./batch.js";
-import { assembleBatch, Section, varintBytes } from "./batch-builder.js";
+import { assembleBatch, RecordsSection, varintBytes } from "./build-batch.js";
 import { CodecError, compress } from "./compression-codecs.js";
 import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, withRecordsSection } from "./record-reader.js";
 import { schemaUses, type SchemaUse } from "./batch-schema-ids.js";
@@ -111,15 +111,15 @@ export function needsCodec(bytes: Uint8Array, rules?: Pick<ProduceRules, "compre
 
 /** Checks the batch and applies the result synchronously. */
 export function validateProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): Validated {
-  return applyVerdict(bytes, checkProduce(bytes, rules, zstd));
+  return applyCheckResult(bytes, checkProduce(bytes, rules, zstd));
 }
 
 /** Applies the result of `checkProduce` to the bytes that it validated. */
-export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validated {
-  if (!verdict.ok) return verdict;
-  const batch = verdict.rebuilt ?? asBuffer(bytes).subarray(0, verdict.bytes);
-  if (verdict.stamp !== null) stampAttributes(batch, verdict.stamp);
-  return { ok: true, batch, header: readBatchHeader(batch), schemas: verdict.schemas };
+export function applyCheckResult(bytes: Uint8Array, result: ProduceCheck): Validated {
+  if (!result.ok) return result;
+  const batch = result.rebuilt ?? asBuffer(bytes).subarray(0, result.bytes);
+  if (result.stamp !== null) stampAttributes(batch, result.stamp);
+  return { ok: true, batch, header: readBatchHeader(batch), schemas: result.schemas };
 }
 
 /** Validates one partition's records in a Produce request, without modifying them. */
@@ -336,7 +336,7 @@ function rebuild(section: Uint8Array, header: BatchHeader, wanted: Rebuild): Uin
 }
 
 function renumber(section: Uint8Array, count: number): Uint8Array {
-  const out = new Section(section.length + 16);
+  const out = new RecordsSection(section.length + 16);
   const cursor = new RecordCursor(section, count);
   while (cursor.next()) {
     const rest = section.subarray(cursor.restAt, cursor.recordEnd);

@@ -9,8 +9,8 @@
  * waits until then.
  */
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
-import type { OwnWorker, World } from "../../platform/world/side-effects-interface.js";
-import { type GroupMember, type GroupVerdict, validateGroup } from "./multi-batch-validation-job.js";
+import type { OwnWorker, World } from "../../platform/world/world.js";
+import { type GroupMember, type GroupValidationResult, validateGroup } from "./multi-batch-validation-job.js";
 import { isExpensive, type ProduceRules } from "./validate-produced-batch.js";
 
 /** Validating this many compressed bytes takes about half a millisecond. */
@@ -30,7 +30,7 @@ interface PoolWorld extends Pick<World, "spareThreads" | "worker" | "pass" | "ow
 }
 
 interface Waiting extends GroupMember {
-  readonly resolve: (verdict: GroupVerdict) => void;
+  readonly resolve: (result: GroupValidationResult) => void;
 }
 
 interface Thread {
@@ -61,7 +61,7 @@ export class ValidationPool {
    * @param bytes a compressed batch, which must not change until the promise settles
    * @returns null, or a promise of null, if the caller must validate the batch itself
    */
-  offer(bytes: Uint8Array, rules: ProduceRules): Promise<GroupVerdict> | null {
+  offer(bytes: Uint8Array, rules: ProduceRules): Promise<GroupValidationResult> | null {
     if ((this.world.spareThreads ?? 0) === 0 || bytes.length < BATCH_MIN_BYTES || bytes.length > GROUP_MAX_BYTES)
       return null;
     this.#atTurnEnd();
@@ -116,9 +116,9 @@ export class ValidationPool {
   }
 
   async #run(thread: Thread, group: readonly Waiting[]): Promise<void> {
-    let verdicts: readonly GroupVerdict[] = [];
+    let results: readonly GroupValidationResult[] = [];
     try {
-      verdicts = await validateGroup(thread.worker, group, thread.staging);
+      results = await validateGroup(thread.worker, group, thread.staging);
       thread.state = "idle";
     } catch (error) {
       this.#threads = this.#threads.filter((other) => other !== thread);
@@ -130,7 +130,7 @@ export class ValidationPool {
       );
     }
     if (!this.#threads.includes(thread)) thread.worker.end();
-    group.forEach(({ resolve }, i) => resolve(verdicts[i] ?? null));
+    group.forEach(({ resolve }, i) => resolve(results[i] ?? null));
     this.#dispatch();
   }
 

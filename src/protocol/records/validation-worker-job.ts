@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../platform/world/clock.js";
 import { SLICE_STEPS } from "../../platform/world/time-slices.js";
-import type { OffloadParameters, World, ZstdDecoder } from "../../platform/world/side-effects-interface.js";
+import type { OffloadParameters, World, ZstdDecoder } from "../../platform/world/world.js";
 import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./compression-codecs.js";
 import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-decompression-limits.js";
@@ -14,7 +14,7 @@ import {
   isExpensive,
   needsCodec,
   checkProduce,
-  applyVerdict,
+  applyCheckResult,
   validateProduce,
   type Accepted,
   type ProduceRules,
@@ -69,7 +69,7 @@ async function validateInWorker(
   rules: ProduceRules,
 ): Promise<Validated> {
   try {
-    return applyVerdict(bytes, readVerdict(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
+    return applyCheckResult(bytes, decodeCheckResult(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
   } catch (error) {
     return { ok: false, ...queueFullError(error), recordErrors: [] };
   }
@@ -116,7 +116,7 @@ export function requestValidator(
     const rules = { ...topicRules, memoryBytes };
     const pooled = needsCodec(bytes) && !mayRecompress(bytes, rules) ? pool?.offer(bytes, rules) : null;
     if (pooled == null) return validateAlone(bytes, rules);
-    return pooled.then((verdict) => (verdict === null ? validateAlone(bytes, rules) : applyVerdict(bytes, verdict)));
+    return pooled.then((result) => (result === null ? validateAlone(bytes, rules) : applyCheckResult(bytes, result)));
   };
 }
 
@@ -125,7 +125,7 @@ export function validateJobWith(zstd?: ZstdDecoder) {
   return async (input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> => {
     await initCodecs();
     const rules = parameters as unknown as ProduceRules; // the cast is safe: `validateBatch` sent these rules
-    return writeVerdict(checkProduce(input, rules, zstd));
+    return encodeCheckResult(checkProduce(input, rules, zstd));
   };
 }
 
@@ -133,12 +133,12 @@ export const validateJob = validateJobWith();
 
 type Facts = Rejected | Omit<Accepted, "rebuilt">;
 
-export function writeVerdict(verdict: ProduceCheck): Uint8Array {
-  const { rebuilt, ...facts } = verdict.ok ? verdict : { ...verdict, rebuilt: null };
+export function encodeCheckResult(result: ProduceCheck): Uint8Array {
+  const { rebuilt, ...facts } = result.ok ? result : { ...result, rebuilt: null };
   return packOutput(facts satisfies Facts, rebuilt === null ? [] : [rebuilt]);
 }
 
-export function readVerdict(output: Uint8Array): ProduceCheck {
+export function decodeCheckResult(output: Uint8Array): ProduceCheck {
   const { facts, bytes } = unpackOutput<Facts>(output);
   return facts.ok ? { ...facts, rebuilt: bytes.length > 0 ? bytes : null } : facts;
 }

@@ -3,7 +3,7 @@
  * §3.1.1.
  */
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./compression-error.js";
+import { CodecError } from "./codec-error.js";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE = 0x184d2a50; // the first of 16 magic numbers for skippable frames

@@ -9,10 +9,10 @@
 import * as zlib from "node:zlib";
 import { isErrorNamed } from "../../platform/base/cross-realm-type-checks.js";
 import { lazy } from "../../platform/base/lazy-package-loader.js";
-import type { ZstdDecoder } from "../../platform/world/side-effects-interface.js";
+import type { ZstdDecoder } from "../../platform/world/world.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./compression-error.js";
-import { reusedMemory, type Scratch, unpooledBytes } from "./scratch-buffer.js";
+import { CodecError } from "./codec-error.js";
+import { reusedMemory, type ScratchBuffer, unpooledBytes } from "./scratch-buffer.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {
@@ -105,7 +105,7 @@ export function zstdDecompress(
   bytes: Uint8Array,
   maxBytes: number,
   zstd: Zstd = best(),
-  scratch?: Scratch,
+  scratch?: ScratchBuffer,
 ): Uint8Array {
   const frames = zstdFrames(bytes);
   const lowerBound = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);

@@ -11,7 +11,7 @@ export interface OverviewQuery {
 
 export interface Overview extends Live {
   readonly clusterId: string;
-  readonly verdict: Verdict;
+  readonly verdict: HealthSummary;
   readonly nodes: readonly NodeRow[];
   readonly coordination: Coordination;
   readonly topics: number;
@@ -28,7 +28,7 @@ export interface Overview extends Live {
 }
 
 /** The cluster's health summary, as `kontiki status` prints it. */
-export interface Verdict {
+export interface HealthSummary {
   readonly healthy: boolean;
   /** `12 partitions of 3 topics, all healthy`, or `not healthy: broker 2 is down; …`. */
   readonly sentence: string;

@@ -1,7 +1,7 @@
 /** Conversions and checks that the Avro and Protobuf codecs share, so that no value changes unnoticed. */
 
 import { toHex } from "../../platform/base/bytes.js";
-import { type Json, JsonNumber } from "./lossless-json.js";
+import { type Json, JsonNumber } from "./parse-json.js";
 
 /** Converting a longer decimal would take too long. */
 export const DECIMAL_MAX_DIGITS = 1_000;

@@ -293,6 +293,6 @@ function countOf(quantifier: string): readonly number[] {
 function isAt(edge: "begin" | "end" | "word" | "no-word", text: readonly string[], at: number): boolean {
   if (edge === "begin") return at === 0;
   if (edge === "end") return at === text.length || (at === text.length - 1 && text[at] === "\n");
-  const isWord = (place: number) => /^\w$/.test(text[place] ?? " ");
+  const isWord = (index: number) => /^\w$/.test(text[index] ?? " ");
   return (isWord(at - 1) !== isWord(at)) === (edge === "word");
 }

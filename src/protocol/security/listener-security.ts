@@ -1,6 +1,6 @@
 /** A listener's TLS and authentication configuration, which src/node builds from the listener's settings. */
 import type { TlsClientOptions, TlsMaterial, TlsServerOptions } from "../../platform/world/tls-option-types.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { ANONYMOUS, type Principal } from "./principal.js";
 import type { SaslServerOptions } from "./sasl/server-options.js";
 

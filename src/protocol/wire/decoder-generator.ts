@@ -1,6 +1,6 @@
-/** Generates the code that reads a message. See message-codec-compiler.ts. */
+/** Generates the code that reads a message. See message-codec.ts. */
 import type { AnyField, Fields, Kind } from "./field-declaration-dsl.js";
-import { GeneratedCode, memberName } from "./codegen-source-builder.js";
+import { GeneratedCode, memberName } from "./generated-code.js";
 import { byteCodec, has, isTagged, readNull, stringCodec, type Codec, type Version } from "./string-bytes-codecs.js";
 import type { Reader } from "./reader.js";
 
@@ -94,7 +94,7 @@ function readArray(
   const loop = `const list = []; for (let i = 0; i < count; i++) list.push(${of.code}); return list;`;
   const name = made.add(
     "r",
-    `const count = ${count}; if (count < 0) return ${whenNull}; r.judgeCount(count, ${of.minBytes}, ${of.heavy}); ${loop}`,
+    `const count = ${count}; if (count < 0) return ${whenNull}; r.checkCount(count, ${of.minBytes}, ${of.heavy}); ${loop}`,
   );
   return { code: `${name}(r)`, minBytes: flexible ? 1 : 4, heavy: true };
 }
@@ -105,7 +105,7 @@ function readBy(made: GeneratedCode, codec: Codec): Reading {
 
 /** @param read reads and stores a tag's value, or returns false if the tag is unknown */
 export function readTags(reader: Reader, count: number, read: (tag: number) => boolean): void {
-  reader.judgeCount(count, 2, true);
+  reader.checkCount(count, 2, true);
   for (let i = 0; i < count; i++) {
     const tag = reader.uvarint();
     const bytes = reader.uvarint();

@@ -1,6 +1,6 @@
-/** Generates the code that writes a message. See message-codec-compiler.ts. */
+/** Generates the code that writes a message. See message-codec.ts. */
 import { sameValue, type AnyField, type Fields } from "./field-declaration-dsl.js";
-import { GeneratedCode, memberName } from "./codegen-source-builder.js";
+import { GeneratedCode, memberName } from "./generated-code.js";
 import { byteCodec, has, isTagged, rejectNull, stringCodec, type Version } from "./string-bytes-codecs.js";
 import { UnsupportedError, Writer } from "./writer.js";
 

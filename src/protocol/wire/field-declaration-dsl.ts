@@ -1,7 +1,7 @@
 /**
  * Declares message fields with their type, versions and default. A declaration determines the decoded TypeScript type
  * (`Infer`), the encoder's input type (`Input`, in which every field is optional), and the codec
- * (message-codec-compiler.ts).
+ * (message-codec.ts).
  */
 import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 
@@ -120,7 +120,7 @@ export function taggedFrom<T, In>(version: number, tag: number, field: Field<T, 
 
 /**
  * Lets versions without this field silently drop its value. Otherwise, encoding a request or record in such a version
- * fails unless the field has its default. Responses always drop such values (see message-declaration-dsl.ts).
+ * fails unless the field has its default. Responses always drop such values (see message.ts).
  */
 export function ignorable<T, In>(field: Field<T, In>): Field<T, In> {
   return { ...field, ignorable: true };

@@ -1,6 +1,6 @@
 /** Frames and headers: `int32 size`, then a header, then the body. */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
-import type { Encoded, Message } from "./message-declaration-dsl.js";
+import type { Encoded, Message } from "./message.js";
 import { ProtocolError, Reader } from "./reader.js";
 import { APIS } from "./supported-apis.js";
 import { readTags } from "./decoder-generator.js";

@@ -113,9 +113,9 @@ export class Reader {
 
   /** Reads a string of `count` bytes, and checks that it still fits the length limit when it is re-encoded. */
   string(count: number): string {
-    judgeString(count);
+    checkStringLength(count);
     const text = this.text(count);
-    if (count * REPLACED_BYTES > STRING_MAX_BYTES) judgeString(Buffer.byteLength(text, "utf8"));
+    if (count * REPLACED_BYTES > STRING_MAX_BYTES) checkStringLength(Buffer.byteLength(text, "utf8"));
     return text;
   }
 
@@ -124,7 +124,7 @@ export class Reader {
    * @param minBytes the minimum encoded size of an element
    * @param heavy whether each element is decoded into an object
    */
-  judgeCount(count: number, minBytes: number, heavy: boolean): void {
+  checkCount(count: number, minBytes: number, heavy: boolean): void {
     if (count * minBytes > this.remaining)
       throw new ProtocolError(`${count} elements cannot fit into ${this.remaining} bytes`);
     if (heavy) this.#elementsLeft -= count;
@@ -172,7 +172,7 @@ export class Reader {
   }
 }
 
-function judgeString(bytes: number): void {
+function checkStringLength(bytes: number): void {
   if (bytes > STRING_MAX_BYTES)
     throw new ProtocolError(`a string of ${bytes} bytes exceeds the protocol's limit of ${STRING_MAX_BYTES}`);
 }

@@ -139,7 +139,7 @@ import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-
 import { RestoreTierRequest, RestoreTierResponse } from "./internal/restore-tier-api.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/force-partition-recovery-api.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow-requests.js";
-import type { Infer, Input, Message } from "./message-declaration-dsl.js";
+import type { Infer, Input, Message } from "./message.js";
 
 function api<const Name extends string, Q, R>(name: Name, request: Q, response: R) {
   return { name, request, response };

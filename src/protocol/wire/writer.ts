@@ -2,7 +2,7 @@
  * Writes Kafka's primitive types into a list of parts: small fields share a buffer, large byte fields are passed by
  * reference.
  */
-import { DeferredBytes } from "../../platform/base/lazy-file-region.js";
+import { DeferredBytes } from "../../platform/base/deferred-bytes.js";
 import { writeUuid, type Uuid } from "../../platform/base/branded-id-types.js";
 import { ProtocolError } from "./reader.js";
 

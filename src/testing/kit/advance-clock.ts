@@ -1,6 +1,6 @@
 /** Moves the brokers' clock in steps, from one timer to the next. */
 import { isSettled } from "./wait-until-stable.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 
 /**
  * The minimum step, as a fraction of the time advanced so far. Otherwise, advancing by a week would run a 10-second
@@ -19,7 +19,7 @@ const LAST_TIERED_CHECKS = { count: 8, workMs: 150 };
  */
 const TROUBLE = { lagTimes: 1.6, maxMs: 120_000 };
 
-export async function advance(nodes: Nodes, ms: number): Promise<void> {
+export async function advance(nodes: SimulatedNodes, ms: number): Promise<void> {
   const { clock, wire } = nodes;
   const lagMs = nodes.all[0]?.config.settings.number("replica.lag.time.max.ms") ?? 0;
   const troubleMs = Math.min(TROUBLE.lagTimes * lagMs, TROUBLE.maxMs);

@@ -20,7 +20,7 @@ import { entryText, resourceText } from "../../protocol/security/acl/acl.js";
 import { readOwner } from "../../protocol/security/quotas/alter-validation.js";
 import { isSettled } from "./wait-until-stable.js";
 import { protocolOf } from "./node-settings.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import { ClusterFileError } from "./validate-cluster-options.js";
 import type { TestClusterOptions } from "./types.js";
 
@@ -30,7 +30,7 @@ export interface FromFile {
   /** The options, extended with the file's users, an authorizer for its ACLs, and a registry for its schemas. */
   readonly options: TestClusterOptions;
   /** Creates the file's resources. The nodes must be running. */
-  apply(nodes: Nodes): Promise<void>;
+  apply(nodes: SimulatedNodes): Promise<void>;
 }
 
 /**
@@ -77,7 +77,7 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
   };
 }
 
-async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
+async function apply(nodes: SimulatedNodes, loaded: LoadedFile): Promise<void> {
   const { path, file, subjects } = loaded;
   const fileError = (problems: readonly Problem[]) =>
     new ClusterFileError(

@@ -8,13 +8,13 @@ import { SALT_SECRET } from "../../protocol/security/sasl/credential-lookup.js";
 import * as scram from "../../protocol/security/scram.js";
 import { TRANSACTIONS_TOPIC } from "../../broker/transactions/transactions-topic.js";
 import { isSettled } from "./wait-until-stable.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import type { TestClusterOptions } from "./types.js";
 
 const WHAT = "the test cluster did not start";
 const SECRET_BYTES = 32;
 
-export async function setUp(nodes: Nodes, { topics = {}, users = {} }: TestClusterOptions): Promise<void> {
+export async function setUp(nodes: SimulatedNodes, { topics = {}, users = {} }: TestClusterOptions): Promise<void> {
   await Promise.all([initCodecs(), nodes.openPorts()]); // real I/O, which must finish before simulated time runs
   for (const node of nodes.all) node.startController();
   await nodes.expect(WHAT, () => nodes.image.clusterId !== "");
@@ -33,7 +33,10 @@ export async function setUp(nodes: Nodes, { topics = {}, users = {} }: TestClust
   await nodes.expect(WHAT, () => isSettled(nodes));
 }
 
-export async function createTopics(nodes: Nodes, wanted: NonNullable<TestClusterOptions["topics"]>): Promise<void> {
+export async function createTopics(
+  nodes: SimulatedNodes,
+  wanted: NonNullable<TestClusterOptions["topics"]>,
+): Promise<void> {
   const topics = Object.entries(wanted).map(([name, { partitions = -1, replicas = -1, config = {} }]) => ({
     name,
     partitions,
@@ -47,7 +50,7 @@ export async function createTopics(nodes: Nodes, wanted: NonNullable<TestCluster
   if (topics.length > 0) await nodes.admin("topics", { kind: "create-topics", topics, validateOnly: false });
 }
 
-async function createUsers(nodes: Nodes, passwords: NonNullable<TestClusterOptions["users"]>): Promise<void> {
+async function createUsers(nodes: SimulatedNodes, passwords: NonNullable<TestClusterOptions["users"]>): Promise<void> {
   const users = Object.entries(passwords).map(([name, password]): SecurityAlteration => {
     const changes = scram.SCRAM_MECHANISMS.map((mechanism) => {
       const how = {

@@ -4,7 +4,7 @@
 import { settle } from "./wait-until-stable.js";
 import type { TestNode } from "./node.js";
 import { clientAddress } from "./node-settings.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import type { TestBroker } from "./types.js";
 
 interface Calls {
@@ -12,7 +12,7 @@ interface Calls {
   nodeOf(what: string, id: number): TestNode;
 }
 
-export function testBroker(nodes: Nodes, node: TestNode, { inTurn, nodeOf }: Calls): TestBroker {
+export function testBroker(nodes: SimulatedNodes, node: TestNode, { inTurn, nodeOf }: Calls): TestBroker {
   /** Runs an action, and resolves once the cluster has settled. */
   const settled = (what: string, act: (what: string) => void | Promise<void>) =>
     inTurn(what, async () => {

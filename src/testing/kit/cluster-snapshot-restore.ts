@@ -10,7 +10,7 @@ import type { DiskImage } from "../sim-host/disk-image.js";
 import { readAll } from "./read-partitions.js";
 import type { PartitionContent } from "./recorded-traffic-types.js";
 import { isSettled, partitionsOf } from "./wait-until-stable.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 
 const WHAT = "restore did not complete";
 /** Simulated time allowed for in-flight records to replicate before a snapshot. */
@@ -24,7 +24,7 @@ export interface ClusterCopy {
   readonly logs: readonly PartitionContent[];
 }
 
-export async function copyCluster(nodes: Nodes): Promise<ClusterCopy> {
+export async function copyCluster(nodes: SimulatedNodes): Promise<ClusterCopy> {
   await nodes.until(() => isSettled(nodes), CALM_MS);
   const logs = await readAll(nodes);
   const { image } = nodes;
@@ -39,7 +39,7 @@ export async function copyCluster(nodes: Nodes): Promise<ClusterCopy> {
   };
 }
 
-export async function restoreCluster(nodes: Nodes, copy: ClusterCopy): Promise<void> {
+export async function restoreCluster(nodes: SimulatedNodes, copy: ClusterCopy): Promise<void> {
   for (const { port } of nodes.all) port.hold();
   try {
     await nodes.openPorts();
@@ -63,7 +63,7 @@ export async function restoreCluster(nodes: Nodes, copy: ClusterCopy): Promise<v
   await nodes.letClientsNotice();
 }
 
-async function moveOn(nodes: Nodes): Promise<void> {
+async function moveOn(nodes: SimulatedNodes): Promise<void> {
   const active = () =>
     nodes.all.flatMap(({ metadata }) => (metadata === null || metadata.newest === null ? [] : [metadata]));
   await nodes.expect(WHAT, () => active().length > 0);
@@ -101,7 +101,7 @@ function recordsBeyond(
  * Expires all restored group members, because a departed member would block the next rebalance for a session timeout.
  * Connected members rejoin and resume from the committed offsets.
  */
-async function endSessions(nodes: Nodes): Promise<void> {
+async function endSessions(nodes: SimulatedNodes): Promise<void> {
   const hasMembers = () =>
     nodes.ready.some(({ services }) => [...services.groups.summaries()].some(({ members }) => members > 0));
   if (!hasMembers()) return;

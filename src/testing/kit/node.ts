@@ -5,21 +5,21 @@ import { startController, type ControllerRole } from "../../node/controller-role
 import { jobs } from "../../node/simulation-worker-jobs.js";
 import { quorumCoordination } from "../../node/raft-mode-broker-session.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
-import type { MetadataMachine } from "../../controller/quorum/metadata-state-machine.js";
-import type { SimLifetime } from "../sim-host/crash-at-nth-call.js";
+import type { MetadataStateMachine } from "../../controller/quorum/metadata-state-machine.js";
+import type { SimLifetime } from "../sim-host/sim-lifetime.js";
 import type { Machine, SimProcess } from "../sim-host/machine.js";
-import type { SimWorld } from "../sim-host/create-simulated-world.js";
+import type { SimWorld } from "../sim-host/sim-world.js";
 import type { Network } from "../../platform/world/network.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
-import type { BrokersClock } from "./controllable-broker-clock.js";
-import type { ClientPort } from "./broker-tcp-listener.js";
+import type { World } from "../../platform/world/world.js";
+import type { BrokersClock } from "./brokers-clock.js";
+import type { ClientPort } from "./client-port.js";
 import { CONTROLLER_PORT, DATA } from "./node-settings.js";
-import type { SeenMetadata } from "./client-observed-metadata.js";
+import type { ObservedMetadata } from "./observed-metadata.js";
 
 interface Running {
   readonly process: SimProcess;
   /** These components are null until they have started. */
-  metadata: MetadataMachine | null;
+  metadata: MetadataStateMachine | null;
   controller: ControllerRole | null;
   broker: BrokerRole | null;
   isFrozen: boolean;
@@ -33,7 +33,7 @@ export class TestNode {
     readonly machine: Machine,
     readonly port: ClientPort,
     private readonly clock: BrokersClock,
-    private readonly seen: SeenMetadata,
+    private readonly seen: ObservedMetadata,
   ) {}
 
   get id(): number {
@@ -54,7 +54,7 @@ export class TestNode {
     return this.#alive?.process.worlds.get("broker")?.life ?? null;
   }
 
-  get metadata(): MetadataMachine | null {
+  get metadata(): MetadataStateMachine | null {
     return this.#alive?.metadata ?? null;
   }
 

@@ -8,7 +8,7 @@ import type { Isolation } from "../../broker/replication/request-types.js";
 import type { PartitionContent } from "./recorded-traffic-types.js";
 import { partitionsOf } from "./wait-until-stable.js";
 import { isBrokersTopic } from "./node-settings.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import { remoteBlocks } from "./tiered-topics.js";
 import { alternatives } from "./validate-cluster-options.js";
 
@@ -24,7 +24,7 @@ interface Leader {
 export class UnknownTopic extends Error {}
 
 /** @throws if the topic does not exist */
-export function topicNamed(nodes: Nodes, what: string, name: string): TopicImage {
+export function topicNamed(nodes: SimulatedNodes, what: string, name: string): TopicImage {
   const { image } = nodes;
   const topic = image.topic(name);
   if (topic !== null) return topic;
@@ -34,7 +34,10 @@ export function topicNamed(nodes: Nodes, what: string, name: string): TopicImage
 }
 
 /** Returns the running broker that leads the partition in its latest epoch, or null. */
-export function leaderOf(nodes: Nodes, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): Leader | null {
+export function leaderOf(
+  nodes: SimulatedNodes,
+  { topicId, index }: Pick<PartitionImage, "topicId" | "index">,
+): Leader | null {
   const partition = nodes.image.topicById(topicId)?.partition(index);
   const broker = nodes.running.find(({ id }) => id === partition?.leader)?.broker ?? null;
   const replica = broker?.services.replicas.replica(topicId, index);
@@ -47,7 +50,7 @@ export function leaderOf(nodes: Nodes, { topicId, index }: Pick<PartitionImage, 
  * @throws if a partition has no leader
  */
 export async function readPartitions(
-  nodes: Nodes,
+  nodes: SimulatedNodes,
   what: string,
   partitions: readonly PartitionImage[],
 ): Promise<readonly PartitionContent[]> {
@@ -58,20 +61,20 @@ export async function readPartitions(
 }
 
 /** Reads all partitions that currently have a leader, except internal topics that the brokers write. */
-export function readAll(nodes: Nodes): Promise<readonly PartitionContent[]> {
+export function readAll(nodes: SimulatedNodes): Promise<readonly PartitionContent[]> {
   const all = [...partitionsOf(nodes.image)].flatMap(({ name, partition }) =>
     nodes.all.some(({ config }) => isBrokersTopic(name, config)) ? [] : [partition],
   );
   return readLed(nodes, "the logs could not be read", all);
 }
 
-async function readLed(nodes: Nodes, what: string, partitions: readonly PartitionImage[]) {
+async function readLed(nodes: SimulatedNodes, what: string, partitions: readonly PartitionImage[]) {
   const leaders = () => partitions.flatMap((one) => leaderOf(nodes, one) ?? []);
   await nodes.until(() => leaders().every(({ replica }) => replica.highWatermark === replica.log.end), CATCH_UP_MS);
   return nodes.await(what, Promise.all(leaders().map((leader) => read(nodes, what, leader))));
 }
 
-async function read(nodes: Nodes, what: string, leader: Leader): Promise<PartitionContent> {
+async function read(nodes: SimulatedNodes, what: string, leader: Leader): Promise<PartitionContent> {
   const { topic, topicId, partition, epoch: leaderEpoch, highWatermark: end, lastStable, log } = leader.replica;
   const start = log.visibleStart;
   const batches: Uint8Array[] = [];

@@ -11,7 +11,7 @@ import { readRecords, type RecordView } from "../../protocol/records/record-read
 import { leaderOf } from "./read-partitions.js";
 import type { PartitionContent } from "./recorded-traffic-types.js";
 import { partitionsOf } from "./wait-until-stable.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import type { RecordsOptions, TestRecord, GroupMember, GroupOffset, TestGroup } from "./types.js";
 
 /** The records of a partition as a consumer gets them. */
@@ -55,7 +55,7 @@ const ANY_OFFSETS = { requireStable: false, member: { memberId: null, epoch: -1 
  * Reads groups with their members, offsets and lag from their coordinators, sorted by id. Waits for any coordinator
  * failover in progress.
  */
-export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
+export async function readGroups(nodes: SimulatedNodes): Promise<TestGroup[]> {
   const leaders = () =>
     [...partitionsOf(nodes.image)].flatMap(({ name, partition }) =>
       name === OFFSETS_TOPIC ? [leaderOf(nodes, partition)?.broker] : [],
@@ -76,7 +76,11 @@ export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
   return (await nodes.await(WHAT, Promise.all(read))).flat().sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: ListedGroup): Promise<TestGroup> {
+async function readGroup(
+  nodes: SimulatedNodes,
+  coordinator: GroupCoordinator,
+  listed: ListedGroup,
+): Promise<TestGroup> {
   if (listed.type === "share") return readShareGroup(coordinator, listed);
   const id = listed.groupId;
   // Read before the offsets, so that a partition whose first commit arrives in between is not missed.
@@ -122,7 +126,7 @@ function groupOf(
   return { id, state, coordinator: nodeId, members, offsets, lag };
 }
 
-function lagOf(nodes: Nodes, topic: string, index: number, offset: number | null): number | null {
+function lagOf(nodes: SimulatedNodes, topic: string, index: number, offset: number | null): number | null {
   const partition = nodes.image.topic(topic)?.partition(index) ?? null;
   const replica = partition === null ? undefined : leaderOf(nodes, partition)?.replica;
   return replica === undefined

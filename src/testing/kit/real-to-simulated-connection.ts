@@ -2,14 +2,14 @@
  * Adapts a real connection for a simulated broker. Connection events run on the broker's simulated thread, so they are
  * queued while the broker is frozen. The connection closes when the broker stops.
  */
-import type { SimLifetime } from "../sim-host/crash-at-nth-call.js";
+import type { SimLifetime } from "../sim-host/sim-lifetime.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS } from "../../platform/world/network.js";
-import type { Runner } from "./real-time-simulation-loop.js";
+import type { RealTimeRunner } from "./real-time-runner.js";
 
 const nothing = () => undefined;
 
 /** Must be called in the event loop iteration in which `real` was accepted. */
-export function onThread(real: Connection, life: SimLifetime, runner: Runner): Connection {
+export function onThread(real: Connection, life: SimLifetime, runner: RealTimeRunner): Connection {
   let onData: (chunk: Uint8Array) => void = nothing;
   let onFinish: () => void = nothing;
   let onEnd: (end: ConnectionEnd) => void = nothing;

@@ -7,10 +7,10 @@ import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import { type Acl, ANY, entryText, resourceText } from "../../protocol/security/acl/acl.js";
 import type { Problem } from "../../tools/cluster-file/cluster-file.js";
 import { breakProblems, planSchemas } from "../../tools/cluster-file/schemas/plan-registrations.js";
-import { Registrar } from "../../tools/cluster-file/schemas/register.js";
+import { SchemaRegistrar } from "../../tools/cluster-file/schemas/schema-registrar.js";
 import type { WantedSubject } from "../../tools/cluster-file/schemas/desired-schemas.js";
 import { isSettled } from "./wait-until-stable.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import { ClusterFileError } from "./validate-cluster-options.js";
 import { atBroker } from "./schema-registry.js";
 
@@ -21,7 +21,10 @@ const RIGHT: Acl = {
 };
 
 /** @returns the problems that prevented registration, if any */
-export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubject[]): Promise<readonly Problem[]> {
+export async function registerSchemas(
+  nodes: SimulatedNodes,
+  wanted: readonly WantedSubject[],
+): Promise<readonly Problem[]> {
   const registry = new RegistryClient({
     name: "the registry",
     call: (call) => atBroker(nodes, ({ schemas }) => schemas.call(call, CALLER)),
@@ -30,7 +33,7 @@ export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubje
   const { subjects, problems } = await planSchemas(registry, wanted);
   const errors = [...problems, ...subjects.flatMap(breakProblems)];
   if (errors.length > 0) return errors;
-  const registrar = new Registrar(registry);
+  const registrar = new SchemaRegistrar(registry);
   for (const plan of subjects) {
     try {
       await registrar.setLevel(plan);
@@ -44,7 +47,7 @@ export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubje
 }
 
 /** @param value "" adds the test principal's ACL, and null removes it */
-async function setRight(nodes: Nodes, value: "" | null): Promise<void> {
+async function setRight(nodes: SimulatedNodes, value: "" | null): Promise<void> {
   const changes = [{ name: entryText(RIGHT), value }];
   await nodes.admin("schemas", {
     kind: "alter-security",

@@ -9,7 +9,7 @@ import { serveRegistry } from "../../node/schemas/registry-http-server.js";
 import { registryError, type RegistryResponse } from "../../protocol/schemas/registry-request-types.js";
 import type { TestNode } from "./node.js";
 import { clientAddress } from "./node-settings.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import type { TestClusterOptions } from "./types.js";
 
 export interface TestRegistry {
@@ -21,7 +21,10 @@ export interface TestRegistry {
  * Starts the registry with the brokers' bind address, authentication and TLS settings.
  * @throws NetworkFault "address-in-use"
  */
-export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestClusterOptions): Promise<TestRegistry> {
+export async function serveTestRegistry(
+  nodes: SimulatedNodes,
+  { schemasPort = 0 }: TestClusterOptions,
+): Promise<TestRegistry> {
   const { config } = nodes.all[0] as TestNode; // a cluster has at least one node
   const { tls, listener } = registryConfig(config);
   const server = await serveRegistry({
@@ -37,7 +40,7 @@ export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestC
 
 /** Runs a registry call on the leader of `_schemas` if it is ready, and otherwise on any ready broker. */
 export function atBroker(
-  nodes: Nodes,
+  nodes: SimulatedNodes,
   ask: (services: BrokerServices) => Promise<RegistryResponse>,
 ): Promise<RegistryResponse> {
   const leader = nodes.image.topic(SCHEMAS_TOPIC)?.partition(0)?.leader;

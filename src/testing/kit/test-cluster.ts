@@ -12,12 +12,12 @@ import { TRANSACTIONS_TOPIC } from "../../broker/transactions/transactions-topic
 import { advance } from "./advance-clock.js";
 import { readPartitions, topicNamed } from "./read-partitions.js";
 import { durationMs } from "./duration.js";
-import { Recording } from "./client-history-collector.js";
+import { HistoryCollector } from "./history-collector.js";
 import { partitionsOf, settle } from "./wait-until-stable.js";
 import { moveLeader } from "./move-leader.js";
 import type { TestNode } from "./node.js";
 import { clientAddress, nodeConfigs } from "./node-settings.js";
-import { Nodes } from "./simulated-node-set.js";
+import { SimulatedNodes } from "./simulated-nodes.js";
 import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./validate-cluster-options.js";
 import { readGroups, recordsOf } from "./read-records-and-groups.js";
 import type { TestRegistry } from "./schema-registry.js";
@@ -32,7 +32,7 @@ export async function startTestCluster(given: TestClusterOptions): Promise<TestC
   const from =
     given.from === undefined ? null : (await import("./apply-cluster-definition.js")).readFrom(given.from, given);
   const options = from?.options ?? given;
-  const nodes = new Nodes(nodeConfigs(options), options);
+  const nodes = new SimulatedNodes(nodeConfigs(options), options);
   try {
     await setUp(nodes, options);
     await from?.apply(nodes);
@@ -49,26 +49,26 @@ export async function startTestCluster(given: TestClusterOptions): Promise<TestC
 /** An opaque snapshot handle. Its data is garbage-collected when the test drops it. */
 class TakenSnapshot implements Snapshot {
   readonly bytes: number;
-  readonly #of: Nodes;
+  readonly #of: SimulatedNodes;
   readonly #copy: ClusterCopy;
 
-  constructor(of: Nodes, copy: ClusterCopy) {
+  constructor(of: SimulatedNodes, copy: ClusterCopy) {
     this.#of = of;
     this.#copy = copy;
     this.bytes = copy.nodes.flatMap(({ disk }) => disk.files).reduce((sum, file) => sum + file.bytes.length, 0);
   }
 
-  static copyIn(given: Snapshot, nodes: Nodes): ClusterCopy {
+  static copyIn(given: Snapshot, nodes: SimulatedNodes): ClusterCopy {
     if (given instanceof TakenSnapshot && given.#of === nodes) return given.#copy;
     throw new TypeError("restore: requires the result of `await snapshot()` on the same cluster");
   }
 }
 
 /** The returned methods do not use `this`, so that `afterAll(kafka.close)` works. */
-function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | null): TestCluster {
+function testCluster(nodes: SimulatedNodes, first: ClusterCopy, registry: TestRegistry | null): TestCluster {
   const bootstrap = nodes.all.map(({ config, port }) => clientAddress(config, port.port));
   const unstruck: string[] = [];
-  let recording = new Recording(nodes, first.logs);
+  let recording = new HistoryCollector(nodes, first.logs);
   let last: Promise<unknown> = Promise.resolve();
   let closed: Promise<void> | null = null;
 
@@ -108,7 +108,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
   const restore = async (copy: ClusterCopy) => {
     unstruck.push(...nodes.wire.clearFaults());
     await restoreCluster(nodes, copy);
-    recording = new Recording(nodes, copy.logs);
+    recording = new HistoryCollector(nodes, copy.logs);
   };
   const close = async () => {
     await last;
@@ -209,7 +209,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
 }
 
 /** Returns the effective settings of a topic or of the first running broker, excluding passwords. */
-function settingsOf(nodes: Nodes, what: string, topic: string | undefined): { [name: string]: string } {
+function settingsOf(nodes: SimulatedNodes, what: string, topic: string | undefined): { [name: string]: string } {
   const settings = nodes.running.find(({ broker }) => broker !== null)?.broker?.services.settings;
   if (settings === undefined) throw new Error(`${what}: ${nodes.trouble()}`);
   if (topic !== undefined)

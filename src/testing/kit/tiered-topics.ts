@@ -5,12 +5,12 @@ import { decodeDocument, type Documents } from "../../broker/tier/object-formats
 import type { BlockContent } from "../../broker/tier/remote-log.js";
 import { pendingFrom } from "../../controller/metadata/tier-table.js";
 import { durationMs } from "./duration.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 import type { BucketFault } from "./types.js";
 import { checkNames, checkOneOf } from "./validate-cluster-options.js";
 import { settle } from "./wait-until-stable.js";
 
-export function failBucket({ bucket }: Nodes, what: string, fault: BucketFault): void {
+export function failBucket({ bucket }: SimulatedNodes, what: string, fault: BucketFault): void {
   checkNames(what, fault, ["outage", "delay"]);
   const { outage, delay = 0 } = fault;
   checkOneOf(`${what}: outage`, outage, ["fail", "deny", "hang"]);
@@ -20,7 +20,7 @@ export function failBucket({ bucket }: Nodes, what: string, fault: BucketFault):
 }
 
 /** Rolls the active segments, waits for their upload, and deletes the local copies on the running brokers. */
-export async function offload(nodes: Nodes, what: string, topic: string): Promise<void> {
+export async function offload(nodes: SimulatedNodes, what: string, topic: string): Promise<void> {
   await settle(nodes);
   const held = nodes.ready.flatMap(({ services }) => [...services.replicas.held]).filter((one) => one.topic === topic);
   if (held.length === 0) throw new Error(`${what}: ${nodes.trouble()}`);
@@ -43,7 +43,12 @@ export async function offload(nodes: Nodes, what: string, topic: string): Promis
  * The blocks that overlap the offsets [from, to). They are read without a broker, so that inspecting a cluster neither
  * depends on bucket faults nor fills the cache that would hide them from clients.
  */
-export function* remoteBlocks({ bucket }: Nodes, replica: Replica, from: number, to: number): Generator<BlockContent> {
+export function* remoteBlocks(
+  { bucket }: SimulatedNodes,
+  replica: Replica,
+  from: number,
+  to: number,
+): Generator<BlockContent> {
   const { tier, partition } = replica;
   if (tier?.row.manifest == null) return;
   const keyOf = (id: string, kind: string) => `${tier.prefix}/${partition}/${id}.${kind}`;

@@ -5,7 +5,7 @@ import type { BrokerRole } from "../../node/broker-role.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import { effectiveMinIsr } from "../../controller/metadata/topic-settings.js";
 import type { Replica } from "../../broker/replication/replica.js";
-import type { Nodes } from "./simulated-node-set.js";
+import type { SimulatedNodes } from "./simulated-nodes.js";
 
 /** The timeout for settling, in simulated time. */
 const SETTLE_MS = 15_000;
@@ -18,7 +18,7 @@ const CUT_OFF_MS = 5_000;
  * - Every running replica is in sync, and leaders have committed all that they can.
  * - Coordinators have loaded their state.
  */
-export function isSettled(nodes: Nodes): boolean {
+export function isSettled(nodes: SimulatedNodes): boolean {
   const { image, ready, running } = nodes;
   if (ready.length < running.length || ready.some(({ coordination }) => coordination.image.position !== image.position))
     return false;
@@ -67,7 +67,7 @@ export function* partitionsOf(
 }
 
 /** Waits for the cluster to settle. If faults prevent that, waits as long as settling would take without them. */
-export async function settle(nodes: Nodes): Promise<void> {
+export async function settle(nodes: SimulatedNodes): Promise<void> {
   if (nodes.hasMajority) await nodes.until(() => isSettled(nodes), nodes.isCut ? CUT_OFF_MS : SETTLE_MS);
   else await nodes.run(0);
   nodes.forgetSequences();

@@ -2,9 +2,9 @@
 import { freePorts } from "../../platform/host/network/free-ports.js";
 import { startProgram } from "../../platform/host/process/run-external-program.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { FoundZooKeeper } from "./locate-zookeeper-jars.js";
-import { type RunningServer, ZooKeeperServerProcess } from "./zookeeper-child-process.js";
+import { type RunningServer, ZooKeeperServerProcess } from "./zookeeper-server-process.js";
 
 const HOST = "127.0.0.1";
 const LINES_KEPT = 20;

@@ -3,7 +3,7 @@
  * connection.
  */
 import { type Connection, NetworkFault, type Remote } from "../../platform/world/network.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 const TIMEOUT_MS = 2_000;
 

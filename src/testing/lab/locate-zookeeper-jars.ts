@@ -5,7 +5,7 @@
 import { cacheDirectory } from "../../platform/host/disk/cache-directory.js";
 import { runProgram } from "../../platform/host/process/run-external-program.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 
 const VERSION = "3.9.3";
 /** Includes an SLF4J binding, without which ZooKeeper logs nothing. */

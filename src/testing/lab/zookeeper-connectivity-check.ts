@@ -3,7 +3,7 @@
  * fast.
  */
 import type { Clock } from "../../platform/world/clock.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../controller/zookeeper/client/client.js";
 import { readConnectString } from "../../controller/zookeeper/client/connect-string.js";
 
@@ -38,13 +38,13 @@ function whyUnconnected(clock: Clock, session: ZooKeeper, own: boolean): Promise
     const late = clock.after(own ? OWN_TIMEOUT_MS : TIMEOUT_MS, () =>
       resolve(`${session.awaits ?? "it does not respond"}${advice}`),
     );
-    const look = (): void => {
+    const check = (): void => {
       if (session.state !== "connected") return;
       late.cancel();
       resolve(null);
     };
-    session.onState(look);
-    look();
+    session.onState(check);
+    check();
   });
 }
 

@@ -5,7 +5,7 @@
  *     const heal = simulation.bucket.inject({ outage: "hang", machine: "n1" });
  */
 import { type ObjectPage, type ObjectStore, ObjectStoreError } from "../../platform/world/object-store.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 

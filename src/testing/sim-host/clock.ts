@@ -1,6 +1,6 @@
 /** Simulated clocks. Each machine has one that can drift and jump; its Worlds read it and set timers on it. */
 import type { Clock, Timer } from "../../platform/world/clock.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 import { type Scheduler, SimEvent } from "./scheduler.js";
 
 export const ERA_MS = Date.UTC(2026, 0, 1); // the wall-clock time at which every simulation starts

@@ -3,7 +3,7 @@
  * and written buffers are read only when the kernel takes them.
  */
 import type { Connection, ConnectionEnd, Remote, WaterMarks } from "../../platform/world/network.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 import type { SeededRandom } from "./seeded-random.js";
 import type { Socket, SocketFailure, SocketUser } from "./socket.js";
 

@@ -1,5 +1,5 @@
 /** A copy of all files on a disk, including unsynced data. Any number of disks can be restored from one image. */
-import type { FileContent } from "./file-page-cache.js";
+import type { FileContent } from "./file-content.js";
 import type { FileTree, DirectoryNode } from "./file-tree.js";
 
 export interface DiskImage {

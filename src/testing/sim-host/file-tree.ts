@@ -5,7 +5,7 @@
  * fail here. Each volume has its own journal.
  */
 import { DiskFault } from "../../platform/world/disk.js";
-import { FileContent } from "./file-page-cache.js";
+import { FileContent } from "./file-content.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { Volume } from "./volume.js";
 
@@ -58,9 +58,9 @@ export class FileTree {
   mount(path: string, capacityBytes: number): Volume {
     const volume = new Volume(path, capacityBytes);
     this.makeDirectory(path.slice(0, path.lastIndexOf("/")));
-    const place = this.#place(path);
-    this.#change([{ ...place, node: new DirectoryNode(volume) }]);
-    this.completeSync(this.#pendingOn(place.directory.volume));
+    const parent = this.#resolveParent(path);
+    this.#change([{ ...parent, node: new DirectoryNode(volume) }]);
+    this.completeSync(this.#pendingOn(parent.directory.volume));
     this.#mounted = [volume, ...this.#mounted.filter((other) => !volume.holds(other.path))];
     return volume;
   }
@@ -82,7 +82,7 @@ export class FileTree {
   }
 
   createFile(path: string): FileContent {
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#resolveParent(path);
     const file = new FileContent(directory.volume);
     this.#change([{ directory, name, node: file }]);
     return file;
@@ -104,7 +104,7 @@ export class FileTree {
   rename(from: string, to: string): void {
     const node = this.find(from);
     if (node === null) throw new DiskFault("missing", from, "no such file");
-    const [source, target] = [this.#place(from), this.#place(to)];
+    const [source, target] = [this.#resolveParent(from), this.#resolveParent(to)];
     if (source.directory === target.directory && source.name === target.name) return;
     if (node.volume !== target.directory.volume) throw new DiskFault("failed", to, "it is on another file system");
     const replaced = target.directory.entries.get(target.name);
@@ -129,7 +129,7 @@ export class FileTree {
   link(from: string, to: string): boolean {
     const node = this.findFile(from);
     if (node === null) throw new DiskFault("missing", from, "no such file");
-    const target = this.#place(to);
+    const target = this.#resolveParent(to);
     if (target.directory.entries.has(target.name)) throw new DiskFault("failed", to, "the name is taken");
     if (node.volume !== target.directory.volume) return false;
     this.#change([{ ...target, node }]);
@@ -140,20 +140,20 @@ export class FileTree {
     const node = this.find(path);
     if (node === null) return;
     if (node.kind === "directory") throw new DiskFault("failed", path, "is a directory");
-    this.#change([{ ...this.#place(path), node: null }]);
+    this.#change([{ ...this.#resolveParent(path), node: null }]);
   }
 
   /** Removes a file and syncs its directory. */
   unlinkDurably(path: string): void {
     this.unlink(path);
-    this.completeSync(this.beginSync(this.#place(path).directory));
+    this.completeSync(this.beginSync(this.#resolveParent(path).directory));
   }
 
   removeTree(path: string): void {
     const node = this.find(path);
     if (node === null) return;
     if (node.kind === "directory") for (const name of [...node.entries.keys()]) this.removeTree(`${path}/${name}`);
-    this.#change([{ ...this.#place(path), node: null }]);
+    this.#change([{ ...this.#resolveParent(path), node: null }]);
   }
 
   /**
@@ -276,7 +276,7 @@ export class FileTree {
     }
   }
 
-  #place(path: string): { readonly directory: DirectoryNode; readonly name: string } {
+  #resolveParent(path: string): { readonly directory: DirectoryNode; readonly name: string } {
     const slash = path.lastIndexOf("/");
     const name = path.slice(slash + 1);
     const directory = this.find(path.slice(0, slash));

@@ -4,7 +4,7 @@
  * record data, which is checked after the event (simulator/probes/).
  */
 import type { Connection } from "../../platform/world/network.js";
-import type { FileContent, SyncSnapshot } from "./file-page-cache.js";
+import type { FileContent, SyncSnapshot } from "./file-content.js";
 
 /** An opaque object that identifies a machine's disk. */
 export type DiskIdentity = object;

@@ -1,7 +1,7 @@
 /** The simulated logger. It writes lines to the trace if text output is enabled. */
 import { isError } from "../../platform/base/cross-realm-type-checks.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 

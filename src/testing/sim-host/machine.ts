@@ -8,19 +8,19 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { Halt } from "../../platform/world/halt-guard.js";
-import type { JobTable } from "../../platform/world/side-effects-interface.js";
+import type { JobTable } from "../../platform/world/world.js";
 import type { SimBucket } from "./bucket.js";
 import { MachineClock } from "./clock.js";
 import type { DiskFaultEffect } from "./disk-faults.js";
 import type { Fabric } from "./network-fabric.js";
-import type { Survival } from "./file-page-cache.js";
-import type { LinkFaults, Station } from "./network-links.js";
+import type { Survival } from "./file-content.js";
+import type { LinkFaults, Station } from "./network-link.js";
 import type { LogSink } from "./logger.js";
 import { type DiskOptions, MachineDisk } from "./machine-disk.js";
 import { RpcHub } from "./rpc.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
-import { SimWorld, type WorldCounts, type WorldKnobs } from "./create-simulated-world.js";
+import { SimWorld, type WorldCounts, type WorldKnobs } from "./sim-world.js";
 
 export interface MachineOptions {
   readonly disk?: DiskOptions;

@@ -4,15 +4,15 @@
 import { addressText } from "../../platform/world/host-port-format.js";
 import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "../../platform/world/network.js";
 import type { DnsCache } from "../../platform/world/dns-cache.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 import {
-  Link,
+  NetworkLink,
   type LinkFaults,
   type LinkShape,
   type NetworkFaultEffect,
   NO_LINK_FAULTS,
   type Station,
-} from "./network-links.js";
+} from "./network-link.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { type Keepalive, Socket, type Watch } from "./socket.js";
@@ -38,7 +38,7 @@ export interface Dial {
   readonly to: Remote;
   /** The DNS cache of the connecting process. A cached name needs no lookup, unless `anew` is set. */
   readonly names: DnsCache<string>;
-  readonly anew?: boolean;
+  readonly forceNew?: boolean;
   /** The kernel accepts byte connections; an rpc stream opens once the serving process has accepted it. */
   readonly kind: Bound["kind"];
   readonly hello: string;
@@ -58,7 +58,7 @@ export class Fabric {
   readonly #stations = new Map<string, Station>();
   readonly #ports = new Map<Station, Map<number, Bound>>();
   readonly #nextFree = new Map<Station, number>();
-  readonly #links = new Map<string, Link>();
+  readonly #links = new Map<string, NetworkLink>();
   /** All open sockets, for injected resets. */
   readonly #pairs = new Set<readonly [Socket, Socket, Station, Station]>();
   /** Limit of unacknowledged bytes for streams opened from now on. It caps throughput at one window per round trip. */
@@ -88,11 +88,11 @@ export class Fabric {
   }
 
   /** Returns the link for one direction between two machines. */
-  link(from: string, to: string): Link {
+  link(from: string, to: string): NetworkLink {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = new Link(this.scheduler, this.seeded.fork(key), this.#station(from), this.#station(to));
+      link = new NetworkLink(this.scheduler, this.seeded.fork(key), this.#station(from), this.#station(to));
       this.#links.set(key, link);
     }
     return link;
@@ -256,7 +256,7 @@ export class Fabric {
       this.scheduler.at(Math.max(owner.thread.nowMs, this.scheduler.nowMs) + there.latencyMs(), null, () =>
         attempt(RETRY_FIRST_MS),
       );
-    const isKnown = target === from || (dial.anew !== true && dial.names.of(to.host).length > 0);
+    const isKnown = target === from || (dial.forceNew !== true && dial.names.of(to.host).length > 0);
     const found = () => {
       dial.names.note(to.host, [target.name]);
       if (!isKnown) begin();
@@ -271,7 +271,7 @@ export class Fabric {
   #pair(
     dial: Dial,
     server: SimLifetime,
-    [link, back]: readonly [Link, Link],
+    [link, back]: readonly [NetworkLink, NetworkLink],
     target: Station,
   ): readonly [Socket, Socket] {
     const describe = {

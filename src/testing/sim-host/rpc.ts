@@ -6,10 +6,10 @@
 import { assert } from "../../platform/base/assert.js";
 import { DnsCache } from "../../platform/world/dns-cache.js";
 import type { RpcAddress, RpcEnd } from "../../platform/world/rpc.js";
-import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../platform/world/rpc-transport-adapter.js";
+import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../platform/world/carrier-rpc.js";
 import type { Bound, Fabric } from "./network-fabric.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
-import type { Station } from "./network-links.js";
+import type { SimLifetime } from "./sim-lifetime.js";
+import type { Station } from "./network-link.js";
 import type { Keepalive, Socket, SocketFailure, SocketUser } from "./socket.js";
 
 /** These timeouts match those in src/platform/host. */

@@ -7,7 +7,7 @@
 import { assert } from "../../platform/base/assert.js";
 import { EventQueue } from "./event-queue.js";
 import type { Observer } from "./io-observer.js";
-import type { Trace } from "./event-trace-hash.js";
+import type { EventTrace } from "./event-trace.js";
 
 const SWEEP_FROM = 1024; // Cancelled events are purged once they reach this count and make up half of the queue.
 
@@ -39,7 +39,7 @@ export class Scheduler {
   #cancelled = 0;
   #threads = 0;
 
-  constructor(readonly trace: Trace) {}
+  constructor(readonly trace: EventTrace) {}
 
   thread(name: string): Thread {
     return new Thread(this, ++this.#threads, name);

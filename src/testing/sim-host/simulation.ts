@@ -15,7 +15,7 @@ import { Machine, type MachineHalt, type MachineOptions } from "./machine.js";
 import { realMs, takeTurns } from "./deterministic-event-loop.js";
 import { Scheduler, type Thread } from "./scheduler.js";
 import { SeededRandom } from "./seeded-random.js";
-import { Trace } from "./event-trace-hash.js";
+import { EventTrace } from "./event-trace.js";
 
 export interface SimulationOptions {
   readonly seed: number | string;
@@ -47,7 +47,7 @@ const IDLE_MAX_MS = 5_000;
 
 export class Simulation {
   readonly seed: number | string;
-  readonly trace: Trace;
+  readonly trace: EventTrace;
   readonly scheduler: Scheduler;
   readonly network: Fabric;
   readonly bucket: SimBucket;
@@ -73,7 +73,7 @@ export class Simulation {
     this.seed = options.seed;
     this.#guarded = options.guarded ?? true;
     this.#minLevel = LEVELS.indexOf(options.logLevel ?? "info");
-    this.trace = new Trace({ text: options.text ?? false });
+    this.trace = new EventTrace({ text: options.text ?? false });
     this.scheduler = new Scheduler(this.trace);
     this.seeded = SeededRandom.from(options.seed);
     this.network = new Fabric(this.scheduler, this.seeded.fork("network"), this.tookEffect);

@@ -1,5 +1,5 @@
 /** The links and settings of a socket pair, and the hook through which tests observe its packets. */
-import type { Link, NetworkFaultEffect } from "./network-links.js";
+import type { NetworkLink, NetworkFaultEffect } from "./network-link.js";
 import type { Scheduler } from "./scheduler.js";
 
 /** The timing of gRPC or TCP keepalive probes on an idle stream. */
@@ -38,8 +38,8 @@ export interface SocketPairOptions {
   readonly watch: () => Watch | null;
   readonly scheduler: Scheduler;
   /** The link from this socket to its peer, and the reverse link. */
-  readonly link: Link;
-  readonly back: Link;
+  readonly link: NetworkLink;
+  readonly back: NetworkLink;
   readonly windowBytes: number;
   readonly keepalive: Keepalive;
   readonly onEffect: (effect: NetworkFaultEffect) => void;

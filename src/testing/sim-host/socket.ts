@@ -8,11 +8,11 @@
  * After a kill, the peer receives the in-flight bytes and then RST. After a power loss, it receives the in-flight
  * bytes, and RST only when the machine is running again.
  */
-import type { Transmission } from "./bandwidth-bottleneck.js";
-import type { LinkUser } from "./network-links.js";
-import type { SimLifetime } from "./crash-at-nth-call.js";
+import type { Transmission } from "./bottleneck.js";
+import type { LinkUser } from "./network-link.js";
+import type { SimLifetime } from "./sim-lifetime.js";
 import type { SimEvent } from "./scheduler.js";
-import { digestOf } from "./event-trace-hash.js";
+import { digestOf } from "./event-trace.js";
 import type { SocketPairOptions } from "./socket-pair-options.js";
 
 export type { Keepalive, Sent, Watch, SocketPairOptions } from "./socket-pair-options.js";
@@ -190,10 +190,10 @@ export class Socket implements LinkUser {
     this.#suspects = true;
     const { keepalive, link } = this.wires;
     const deadMs = keepalive.deadMs * (0.6 + link.below(400) / 1000);
-    this.#lookAgain(deadMs, deadMs);
+    this.#checkAgain(deadMs, deadMs);
   }
 
-  #lookAgain(afterMs: number, deadMs: number): void {
+  #checkAgain(afterMs: number, deadMs: number): void {
     const { scheduler } = this.wires;
     scheduler.at(scheduler.nowMs + afterMs, this.owner.thread, () => {
       if (this.#state !== "open") return;
@@ -201,7 +201,7 @@ export class Socket implements LinkUser {
       if (silentMs >= deadMs) return this.#fail("timed-out", "closed");
       this.#suspects = silentMs > 0;
       // A rounding error must still advance time.
-      if (silentMs > 0) this.#lookAgain(Math.max(1, deadMs - silentMs), deadMs);
+      if (silentMs > 0) this.#checkAgain(Math.max(1, deadMs - silentMs), deadMs);
     });
   }
 

@@ -1,5 +1,5 @@
 /** Prepares the log lines and the counters of a run for its result. */
-import type { TraceLine } from "../sim-host/event-trace-hash.js";
+import type { TraceLine } from "../sim-host/event-trace.js";
 import { count } from "./map-helpers.js";
 
 const LINES_MAX = 60; // the limit for each node in the timeline of a violation

@@ -47,7 +47,7 @@ export type Excuse = (typeof EXCUSES)[number];
 export const LOSS_EXCUSES: readonly Excuse[] = ["lost-by-election", "lost-by-reassignment", "lost-with-acks-1"];
 
 /** Counts the distinct nodes or partitions to which each exemption was granted. */
-export class Excuses {
+export class InvariantExemptions {
   readonly #subjects = new Map<Excuse, Set<number | string>>();
 
   readonly grant = (excuse: Excuse, subject: number | string): void =>

@@ -6,7 +6,7 @@ import { parsePartitionDirName } from "../../broker/log/files/file-names.js";
 import { isFuture, MOVING_IN, MOVING_OUT } from "../../broker/log/move/move-names.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
-import type { WorldCounts } from "../sim-host/create-simulated-world.js";
+import type { WorldCounts } from "../sim-host/sim-world.js";
 
 type Counted = Exclude<keyof WorldCounts, "calls" | "files">;
 

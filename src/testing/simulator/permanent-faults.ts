@@ -4,7 +4,7 @@
  */
 import { controllerAmong } from "./find-active-controller.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
-import type { FaultListener } from "./faults/fault-plan-executor.js";
+import type { FaultListener } from "./faults/fault-schedule.js";
 import { bothWays } from "./faults/network-faults.js";
 import type { Run } from "./run-types.js";
 import { reachesZooKeeper } from "./stranded-brokers.js";

@@ -11,12 +11,12 @@
  */
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { SimCluster } from "./cluster/cluster.js";
-import { memberName, MEMBERS } from "./cluster/zookeeper-ensemble-member.js";
-import { CorruptionTracker } from "./faults/survivable-corruption-limit.js";
-import { type FaultListener, FaultSchedule } from "./faults/fault-plan-executor.js";
+import { memberName, MEMBERS } from "./cluster/ensemble-member.js";
+import { CorruptionTracker } from "./faults/corruption-tracker.js";
+import { type FaultListener, FaultSchedule } from "./faults/fault-schedule.js";
 import { ActiveFaults } from "./faults/active-faults.js";
 import { NAMES_SILENT } from "./faults/injector-registry.js";
-import { Operator } from "./faults/simulated-log-dir-repair.js";
+import { RepairOperator } from "./faults/repair-operator.js";
 import {
   coreUnhealthyReason,
   describeNode,
@@ -34,11 +34,11 @@ import { StrandedBrokers } from "./stranded-brokers.js";
 import { count } from "./map-helpers.js";
 import type { Plan } from "./plan/plan-schema.js";
 import { machineOptions } from "./plan/random-plan.js";
-import { Listeners } from "./probes/event-emitter.js";
+import { EventListeners } from "./probes/event-listeners.js";
 import { leakIn } from "./leak-check.js";
 import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run-types.js";
 import { Simulation } from "../sim-host/simulation.js";
-import { Excuses } from "./invariant-exemptions.js";
+import { InvariantExemptions } from "./invariant-exemptions.js";
 import { applyHardware } from "./slow-hardware.js";
 import { limitState } from "./toggle-memory-limits.js";
 import type { Progress, RunOptions } from "./run-options.js";
@@ -52,7 +52,7 @@ export interface Parts {
 
 export type { Progress, RunOptions, Watcher } from "./run-options.js";
 
-const LOOK_EVERY_MS = 250; // interval at which an awaited condition is checked
+const CHECK_INTERVAL_MS = 250; // interval at which an awaited condition is checked
 const SCAN_EVERY_MS = 1_000;
 const ATLAS_EVERY_MS = 500;
 const REPAIR_MAX_MS = 90_000; // the time limit for repairs after all faults have ended
@@ -79,13 +79,13 @@ class Running {
   readonly #sim: Simulation;
   readonly #cluster: SimCluster;
   readonly #corruption: CorruptionTracker;
-  readonly #operator: Operator;
+  readonly #operator: RepairOperator;
   readonly #activeFaults: ActiveFaults;
   readonly #faults: FaultSchedule;
   readonly #run: Run;
   readonly #violations: Violation[] = [];
   readonly #sometimes = new Map<string, number>();
-  readonly #excuses = new Excuses();
+  readonly #excuses = new InvariantExemptions();
   #restoreHardware: () => void = () => undefined;
   readonly #begunMs = realMs();
   #checkers: readonly Checker[] = [];
@@ -96,7 +96,7 @@ class Running {
   #endMs: number;
   #failures = 0;
   #scanAtMs = SCAN_EVERY_MS;
-  #lookAtMs = ATLAS_EVERY_MS;
+  #nextCheckMs = ATLAS_EVERY_MS;
   readonly #onFault: FaultListener = (kind, machines) => {
     const onEnd = this.options.watcher?.onFault(kind, machines, this.#sim.nowMs);
     return () => onEnd?.(this.#sim.nowMs);
@@ -116,7 +116,7 @@ class Running {
       for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
     this.#cluster = new SimCluster(sim, plan);
     this.#corruption = new CorruptionTracker(sim, this.#cluster, plan.clients);
-    this.#operator = new Operator(this.#cluster, this.#corruption);
+    this.#operator = new RepairOperator(this.#cluster, this.#corruption);
     this.#activeFaults = new ActiveFaults(sim, this.#cluster);
     this.#run = {
       sim,
@@ -125,7 +125,7 @@ class Running {
       isCorrupt: (node) => this.#corruption.isCorrupt(node),
       damaged: this.#corruption.replicas.damaged,
       objectFaults: new Set(),
-      onRestored: new Listeners(),
+      onRestored: new EventListeners(),
       excuse: this.#excuses.grant,
       removals: this.#corruption.removals,
       uncleanlyLed: new Set(),
@@ -287,16 +287,16 @@ class Running {
   /** Runs until `lacks` returns null. It is a violation if that takes too long. */
   async #until(rule: string, withinMs: number, lacks: () => string | null): Promise<void> {
     const sinceMs = this.#sim.nowMs;
-    const look = (): number | null => {
+    const check = (): number | null => {
       const lacking = this.#isOver() ? null : lacks();
       if (lacking === null) return null;
       const { nowMs } = this.#sim;
-      if (nowMs - sinceMs < withinMs) return Math.min(nowMs + LOOK_EVERY_MS, sinceMs + withinMs);
+      if (nowMs - sinceMs < withinMs) return Math.min(nowMs + CHECK_INTERVAL_MS, sinceMs + withinMs);
       this.#violate(rule, `${lacking}, ${Math.round(nowMs - sinceMs)} ms after the last obstacle was gone`);
       return null;
     };
-    const firstMs = look();
-    if (firstMs !== null) await this.#runUntil(firstMs, look);
+    const firstMs = check();
+    if (firstMs !== null) await this.#runUntil(firstMs, check);
   }
 
   async #runUntil(untilMs: number, onwards: () => number | null = () => null): Promise<void> {
@@ -316,15 +316,15 @@ class Running {
     if (this.#isOver()) return;
     this.#corruption.replicas.checkUnlinked();
     this.#corruption.replicas.checkJournals();
-    for (const look of this.#onEvent) look();
+    for (const check of this.#onEvent) check();
     const { nowMs, scheduler } = this.#sim;
     if (scheduler.count > (this.options.maxEvents ?? MAX_EVENTS)) this.#violate("cap", `${scheduler.count} events`);
-    if (nowMs >= this.#lookAtMs) {
-      this.#lookAtMs = nowMs + ATLAS_EVERY_MS;
+    if (nowMs >= this.#nextCheckMs) {
+      this.#nextCheckMs = nowMs + ATLAS_EVERY_MS;
       for (const id of this.#corruption.corruptNodes) this.#excuses.grant("corrupt-disk", id);
       for (const { node } of this.#corruption.replicas.damaged.all) this.#excuses.grant("damaged-replica", node);
       this.#corruption.checkRepairs();
-      this.#operator.look();
+      this.#operator.inspect();
     }
     if (nowMs >= this.#scanAtMs) {
       this.#scanAtMs = nowMs + SCAN_EVERY_MS;

@@ -5,7 +5,7 @@ import type { SimCluster } from "./cluster/cluster.js";
 import type { Excuse } from "./invariant-exemptions.js";
 import type { Plan } from "./plan/plan-schema.js";
 import type { DamagedReplicas } from "./probes/damaged-replicas.js";
-import type { Listeners } from "./probes/event-emitter.js";
+import type { EventListeners } from "./probes/event-listeners.js";
 import type { SeededRandom } from "../sim-host/seeded-random.js";
 import type { Simulation } from "../sim-host/simulation.js";
 import type { CoveragePoint } from "./coverage/rare-scenario-list.js";
@@ -29,7 +29,7 @@ export interface Run {
   cover(point: CoveragePoint): void;
   /**
    * Whether durable data of this node was wiped or corrupted and is not repaired yet. See
-   * faults/survivable-corruption-limit.ts.
+   * faults/corruption-tracker.ts.
    */
   isCorrupt(node: number): boolean;
   /** The single replicas whose files are damaged. Their nodes do not count as corrupt. */
@@ -37,7 +37,7 @@ export interface Run {
   /** The active faults that damage objects in the bucket. */
   readonly objectFaults?: Set<ObjectFault>;
   /** A spare cluster has restored a topic, and the command has reported success. */
-  readonly onRestored?: Listeners<Restored>;
+  readonly onRestored?: EventListeners<Restored>;
   /** Records that a checker has exempted a node or a partition from a rule. */
   readonly excuse?: (excuse: Excuse, subject: number | string) => void;
   readonly removals: Removals;
@@ -80,7 +80,7 @@ export interface AllowedLoss {
 
 /**
  * Tracks the voters that clients remove from the quorum. Removed and corrupt nodes together must remain a minority. See
- * faults/survivable-corruption-limit.ts.
+ * faults/corruption-tracker.ts.
  */
 export interface Removals {
   /** Called before a removal is requested. @returns whether the quorum can currently do without this node */

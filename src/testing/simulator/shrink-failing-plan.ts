@@ -8,7 +8,7 @@ import type { Plan, TopicPlan } from "./plan/plan-schema.js";
 const RERUNS_MAX = 200;
 
 /** Runs a plan. @returns the rule that it violates; null if none */
-export type Judge = (plan: Plan) => Promise<{ readonly rule: string; readonly atMs: number } | null>;
+export type PlanChecker = (plan: Plan) => Promise<{ readonly rule: string; readonly atMs: number } | null>;
 
 interface Step {
   readonly reruns: number;
@@ -20,10 +20,10 @@ interface Step {
 export async function shrink(
   plan: Plan,
   violation: { readonly rule: string; readonly atMs: number },
-  judge: Judge,
+  check: PlanChecker,
   onStep: (step: Step) => void,
 ): Promise<Plan> {
-  return new Shrinking(plan, violation, judge, onStep).run();
+  return new Shrinking(plan, violation, check, onStep).run();
 }
 
 class Shrinking {
@@ -34,7 +34,7 @@ class Shrinking {
   constructor(
     plan: Plan,
     readonly violation: { readonly rule: string; readonly atMs: number },
-    readonly judge: Judge,
+    readonly check: PlanChecker,
     readonly onStep: (step: Step) => void,
   ) {
     this.#plan = plan;
@@ -63,7 +63,7 @@ class Shrinking {
   async #try(plan: Plan): Promise<boolean> {
     if (this.#isSpent) return false;
     this.#reruns++;
-    const found = await this.judge(plan);
+    const found = await this.check(plan);
     const same = found !== null && found.rule === this.violation.rule;
     if (same) {
       this.#plan = plan;

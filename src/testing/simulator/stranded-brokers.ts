@@ -5,7 +5,7 @@
  */
 import type { SimNode } from "./cluster/node.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
-import type { FaultListener } from "./faults/fault-plan-executor.js";
+import type { FaultListener } from "./faults/fault-schedule.js";
 import { controllerAmong, partitionsOf } from "./find-active-controller.js";
 import type { Run } from "./run-types.js";
 

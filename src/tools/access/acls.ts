@@ -6,7 +6,7 @@ import { createAcls, deleteAcls as deleteMatching, describeAcls } from "../../cl
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Permission } from "../../client/cluster/request-failure-causes.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";

@@ -15,7 +15,7 @@ import {
   type StoredCredential,
 } from "../../client/admin/users.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 const PER_REQUEST = 500;
 

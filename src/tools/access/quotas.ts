@@ -3,7 +3,7 @@ import { type Cell, table } from "../../platform/base/terminal-table.js";
 import { alterClientQuotas, describeClientQuotas, type Quota, type QuotaEntity } from "../../client/admin/quotas.js";
 import { type ChangeOptions, hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/command-result.js";
 import { QUOTA_NAMES, QUOTAS, type QuotaValues } from "./quota-kinds.js";

@@ -15,7 +15,7 @@ import {
   type User,
 } from "../../client/admin/users.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/command-result.js";
 

@@ -6,7 +6,7 @@ import { someNames } from "../../platform/format/lists.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan-cluster-changes.js";
 import { breakProblems, planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan-registrations.js";
-import { Registrar } from "../cluster-file/schemas/register.js";
+import { SchemaRegistrar } from "../cluster-file/schemas/schema-registrar.js";
 import type { WantedSubject } from "../cluster-file/schemas/desired-schemas.js";
 import { latestSchemas, readableText } from "../schemas/subjects.js";
 import type { Status } from "./execute-plan.js";
@@ -49,7 +49,7 @@ export async function planSchemaChanges(
         ? []
         : `subject ${subject} already has this schema as version ${found.version}; the latest version remains ${latest}`,
     ),
-    carryOut: () => carryOut(new Registrar(registry), steps),
+    carryOut: () => carryOut(new SchemaRegistrar(registry), steps),
   };
 }
 
@@ -68,7 +68,7 @@ function changesOf({ wanted: { line, subject: name }, levelChange, latest, added
 }
 
 async function carryOut(
-  registrar: Registrar,
+  registrar: SchemaRegistrar,
   steps: readonly { readonly plan: SubjectPlan; readonly change: Change }[],
 ) {
   const statuses = new Map<Change, Status>(steps.map(({ change }) => [change, "skipped"]));

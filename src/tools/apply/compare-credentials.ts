@@ -6,7 +6,7 @@ import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
 import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
 import { isScram } from "../../protocol/security/scram.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BrokerClient } from "../../client/connection/broker-client.js";
 import { LoginRejected } from "../../client/connection/sasl-login.js";
 import { usersOf, usersWithOtherHashes } from "../access/import-scram-credentials.js";

@@ -3,7 +3,7 @@ import { someNames } from "../../platform/format/lists.js";
 import { canDescribeAcls } from "../../client/admin/acls.js";
 import { canDescribeQuotas } from "../../client/admin/quotas.js";
 import { canDescribeUsers } from "../../client/admin/users.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { checkedCredentials, type StoredUsers } from "../access/import-scram-credentials.js";

@@ -4,7 +4,7 @@
  */
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan-cluster-changes.js";

@@ -9,7 +9,7 @@ import { alterClientQuotas } from "../../client/admin/quotas.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";
 import { alterUserScramCredentials } from "../../client/admin/users.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { storeHashes } from "../access/import-scram-credentials.js";
 import type { PasswordHash } from "../cluster-file/cluster-file.js";
 import type { Change, ChangeOf, Difference } from "../cluster-file/plan-cluster-changes.js";

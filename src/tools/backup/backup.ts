@@ -12,12 +12,12 @@ import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/plurals.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
-import { forEachConcurrently, type Line, Pace } from "./concurrency-and-throttling.js";
+import { forEachConcurrently, type Line, Throttle } from "./throttle.js";
 import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
 import { groupSettings, readCluster, topicSettings } from "./read-cluster-metadata.js";
 import { positionOf, positions } from "./partition-offsets.js";
@@ -49,8 +49,8 @@ import {
   partitionsOf,
   type Point,
   type Scope,
-  survey,
-  type Survey,
+  readEndOffsets,
+  type TopicEndOffsets,
   takePoint,
   within,
 } from "./consistent-offset-snapshot.js";
@@ -84,7 +84,7 @@ export interface BackupOptions {
 export async function backup(client: KafkaClient, store: Store, options: BackupOptions, line: Line) {
   const { clock } = client.reach;
   const side = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
-  const pace = new Pace(clock, line, options.throttle);
+  const pace = new Throttle(clock, line, options.throttle);
   try {
     await initCodecs();
     return await whileRunning(store, client.reach, "backup", async (running) => {
@@ -145,7 +145,7 @@ async function readAll(job: Job, options: BackupOptions) {
   }
 }
 
-const namesOf = (logs: readonly LogBackup[]) => someNames(logs.map((one) => partitionKey(one.place)));
+const namesOf = (logs: readonly LogBackup[]) => someNames(logs.map((one) => partitionKey(one.partitionRef)));
 
 /** Writes the manifest, unless a prune may have considered this process dead and removed the backup's data files. */
 async function publish(store: Store, manifest: Manifest, running: Running): Promise<void> {
@@ -201,22 +201,22 @@ class Backup {
     const { ifAllowed = [] } = this.options;
     const parts =
       this.#scope.topics === null ? CLUSTER_PARTS.filter((one) => !this.options.without?.includes(one)) : [];
-    const look = () =>
+    const check = () =>
       pace.during(
-        retryFor(pace.clock, LONG, () => survey(side, this.#scope)),
+        retryFor(pace.clock, LONG, () => readEndOffsets(side, this.#scope)),
         "looking up offsets",
       );
-    const first = await look();
+    const first = await check();
     await this.#inherit(first);
     for (let points = 1; ; points++) {
-      const seen = points === 1 ? first : await look();
+      const seen = points === 1 ? first : await check();
       const compacted = (await this.#describe(seen)).filter(isCompacted);
       if (points === 1) await this.#forgetBloated(compacted);
       await this.#extend(compacted, seen, 0, "reading compacted topics");
       const point = await pace.during(takePoint(side, this.#scope), "finding a consistent point");
       const described = await this.#describe(point);
       const tails = await this.#extend(described.filter(isCompacted), point, point.pointMs, "reading compacted topics");
-      const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.place));
+      const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.partitionRef));
       if (points < POINTS_MAX && (gaps.length > 0 || tails.changed.length > 0)) continue;
       const { cluster, hidden, refused: denied } = await readCluster(side, parts, ifAllowed);
       const others = described.filter((one) => !isCompacted(one));
@@ -277,7 +277,7 @@ class Backup {
   }
 
   /** Loads the stored logs of the newest backup in each of this cluster's series, as the base for this backup. */
-  async #inherit({ topics }: Survey): Promise<void> {
+  async #inherit({ topics }: TopicEndOffsets): Promise<void> {
     const { store, side, pace } = this.job;
     const headers = predecessors((await readCatalog(store)).headers, {
       location: store.location,
@@ -304,7 +304,7 @@ class Backup {
     }
   }
 
-  async #describe({ topics }: Survey): Promise<readonly StoredTopic[]> {
+  async #describe({ topics }: TopicEndOffsets): Promise<readonly StoredTopic[]> {
     const all = await topicSettings(this.job.side, topics);
     return topics.flatMap((topic) => {
       const settings = all.get(topic.name);
@@ -331,39 +331,39 @@ class Backup {
     const { partitions } = await clusterState(side);
     const sizes = new Map(partitions.map((one) => [partitionKey(one), one.bytes]));
     for (const log of large) {
-      const size = sizes.get(partitionKey(log.place)) ?? 0;
+      const size = sizes.get(partitionKey(log.partitionRef)) ?? 0;
       if (size > 0 && bytesOf(log.stored) > 2 * size + slack) log.forget();
     }
   }
 
   /** Backs up the topics as far as `ends`. @param atMs when `ends` was read, or 0 for the current time */
-  async #extend(topics: readonly StoredTopic[], { ends }: Survey, atMs: number, doing: string) {
+  async #extend(topics: readonly StoredTopic[], { ends }: TopicEndOffsets, atMs: number, doing: string) {
     const { side, pace } = this.job;
     const seenMs = atMs || pace.clock.wallMs();
     const work = topics.flatMap((topic) => this.#logsOf(topic).map((log) => ({ topic, log })));
     const endOf = (where: TopicPartition) => positionOf(ends, where);
     // On failure, each log looks up its own start offset.
     const starts = await positions(side, partitionsOf(topics), "start").catch(() => null);
-    const startOf = (log: LogBackup) => starts?.get(partitionKey(log.place))?.offset ?? null;
+    const startOf = (log: LogBackup) => starts?.get(partitionKey(log.partitionRef))?.offset ?? null;
     const from = new Map(work.map(({ log }) => [log, Math.max(log.end, startOf(log) ?? 0)]));
     const left = (at: (log: LogBackup) => number) =>
-      sum(work, ({ log }) => Math.max(0, endOf(log.place).offset - Math.max(from.get(log) ?? 0, at(log))));
+      sum(work, ({ log }) => Math.max(0, endOf(log.partitionRef).offset - Math.max(from.get(log) ?? 0, at(log))));
     const total = left(() => 0);
     const changed: string[] = [];
-    const reading = forEachConcurrently(work, async ({ topic, log }, lane) => {
+    const reading = forEachConcurrently(work, async ({ topic, log }, workerIndex) => {
       if (this.#gone.has(topic.id)) return;
-      const earlier = this.#earlier.get(`${topic.id} ${log.place.partition}`)?.topic;
+      const earlier = this.#earlier.get(`${topic.id} ${log.partitionRef.partition}`)?.topic;
       const compacting = [topic, ...(earlier === undefined ? [] : [earlier])].filter(isCompacted);
       const kept = compacting.map((one) => Number(settingOf(one, "delete.retention.ms")));
       try {
         const start = startOf(log) ?? (await log.lookUpStart());
         const goal = {
           start,
-          end: endOf(log.place),
+          end: endOf(log.partitionRef),
           atMs: seenMs,
           deleteRetentionMs: kept.length === 0 ? null : Math.min(...kept),
         };
-        if ((await log.extend(goal, lane)) === "changed") changed.push(partitionKey(log.place));
+        if ((await log.extend(goal, workerIndex)) === "changed") changed.push(partitionKey(log.partitionRef));
       } catch (error) {
         if (!(error instanceof TopicGone)) throw error;
         this.#gone.add(topic.id);

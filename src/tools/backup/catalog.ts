@@ -2,7 +2,7 @@
 import { rememberUntrusted } from "../../platform/host/output-injection-guard.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell-quoting.js";
-import { forEachConcurrently } from "./concurrency-and-throttling.js";
+import { forEachConcurrently } from "./throttle.js";
 import {
   chunkKey,
   CorruptBackupError,
@@ -56,8 +56,12 @@ export async function readCatalog(store: Store): Promise<Catalog> {
 
 /** Formats a `kontiki backup` command in double quotes, for use in a message. */
 export function commandFor(store: Store, verb: string, ...options: readonly string[]): string {
-  const place = [verb === "create" ? "--to" : "--from", quoted(store.location), ...(store.optionWords ?? [])];
-  return `"${["kontiki backup", verb, ...place, ...options].join(" ")}"`;
+  const locationArguments = [
+    verb === "create" ? "--to" : "--from",
+    quoted(store.location),
+    ...(store.optionWords ?? []),
+  ];
+  return `"${["kontiki backup", verb, ...locationArguments, ...options].join(" ")}"`;
 }
 
 /** Like `readCatalog`, but throws if the store contains no backup. */

@@ -11,7 +11,7 @@
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -36,7 +36,7 @@ const HOLD_MS = 5_000;
 /** The delay between attempts, which lets the held commits complete. */
 const RETRY_MS = 2_000;
 /** Selects a dedicated connection, because a commit hold is tied to its connection. */
-const HOLD_LANE = -1;
+const HOLD_CONNECTION = -1;
 
 export interface Scope {
   /** The topics to back up, or null for all. */
@@ -46,12 +46,12 @@ export interface Scope {
   readonly skipsDeniedGroups: boolean;
 }
 
-export interface Survey {
+export interface TopicEndOffsets {
   readonly topics: readonly { name: string; id: Uuid; partitions: number; replicas: number }[];
   readonly ends: ReadonlyMap<string, Position>;
 }
 
-export interface Point extends Survey {
+export interface Point extends TopicEndOffsets {
   readonly pointMs: number;
   readonly heldMs: number;
   readonly groups: readonly StoredGroup[];
@@ -65,7 +65,7 @@ export const partitionsOf = (topics: readonly { name: string; partitions: number
   );
 
 /** Reads topics and end offsets without holding commits, so the result is not consistent. @throws Retriable */
-export async function survey(side: ClusterClient, scope: Scope): Promise<Survey> {
+export async function readEndOffsets(side: ClusterClient, scope: Scope): Promise<TopicEndOffsets> {
   const topics = await topicsOf(side, scope);
   await compareMetadata(side, []);
   return { topics, ends: await positions(side, partitionsOf(topics), "end") };
@@ -79,10 +79,10 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
   return retryFor(clock, { ...LONG, everyMs: RETRY_MS }, async () => {
     const comparesDuringHold = hasComparisonFailed;
     hasComparisonFailed = false;
-    const before = await survey(side, scope); // avoids holding commits while a partition is unavailable
+    const before = await readEndOffsets(side, scope); // avoids holding commits while a partition is unavailable
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
-    const holders = await Promise.all(brokers.map((id) => side.connection(id, HOLD_LANE)));
+    const holders = await Promise.all(brokers.map((id) => side.connection(id, HOLD_CONNECTION)));
     try {
       await hold(holders, -HOLD_MS); // avoids holding commits while any broker has a stuck transaction
       const beganMs = clock.nowMs();
@@ -119,14 +119,14 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
 }
 
 /** @throws Retriable if a topic was recreated: group offsets identify it only by name, and may be the old topic's */
-function requireSameIds(before: Survey["topics"], after: Survey["topics"]): void {
+function requireSameIds(before: TopicEndOffsets["topics"], after: TopicEndOffsets["topics"]): void {
   const ids = new Map(before.map(({ name, id }) => [name, id]));
   const recreated = after.find(({ name, id }) => (ids.get(name) ?? id) !== id);
   if (recreated !== undefined) throw new Retriable(`topic ${recreated.name} was recreated`);
 }
 
 /** The topics, including all that any broker knows. @throws Retriable */
-async function currentTopics(side: ClusterClient, scope: Scope): Promise<Survey["topics"]> {
+async function currentTopics(side: ClusterClient, scope: Scope): Promise<TopicEndOffsets["topics"]> {
   const verified = await requireCurrentTopics(side, scope.topics);
   // After a lost connection, another broker than the verified one may respond.
   const topics = await topicsOf(side, scope);
@@ -137,7 +137,11 @@ async function currentTopics(side: ClusterClient, scope: Scope): Promise<Survey[
 }
 
 /** @throws Retriable if a broker knows a partition that is not listed, which may hold part of a transaction */
-async function requireAllPartitions(side: ClusterClient, scope: Scope, listed: Survey["topics"]): Promise<void> {
+async function requireAllPartitions(
+  side: ClusterClient,
+  scope: Scope,
+  listed: TopicEndOffsets["topics"],
+): Promise<void> {
   const counts = new Map(listed.map(({ id, partitions }) => [id, partitions]));
   const added = (await currentTopics(side, scope)).find(({ id, partitions }) => partitions > (counts.get(id) ?? 0));
   if (added !== undefined) throw new Retriable(`topic ${added.name} has new partitions`);
@@ -147,7 +151,7 @@ async function requireAllPartitions(side: ClusterClient, scope: Scope, listed: S
  * Reads the schemas topic's end offset last, so that the backup contains the schema of each of its records and a
  * restored registry does not reuse that schema's id.
  */
-async function endsOf(side: ClusterClient, partitions: readonly TopicPartition[]): Promise<Survey["ends"]> {
+async function endsOf(side: ClusterClient, partitions: readonly TopicPartition[]): Promise<TopicEndOffsets["ends"]> {
   const schemas = partitions.filter(({ topic }) => topic === SCHEMAS_TOPIC);
   const ends = await positions(side, partitions, "end");
   return schemas.length === 0 ? ends : new Map([...ends, ...(await positions(side, schemas, "end"))]);
@@ -184,10 +188,10 @@ async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<str
   return JSON.stringify(responses.map(({ coordinated }) => coordinated));
 }
 
-async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topics"]> {
+async function topicsOf(side: ClusterClient, scope: Scope): Promise<TopicEndOffsets["topics"]> {
   const listed = await side.lookUp(scope.topics, 0);
   const offsets = scope.groups ? await side.lookUp([OFFSETS_TOPIC], 0) : [];
-  const found: Survey["topics"][number][] = [];
+  const found: TopicEndOffsets["topics"][number][] = [];
   for (const one of [...listed.filter(({ isInternal }) => !isInternal), ...offsets]) {
     const { errorCode, topicId: id, partitions } = one;
     const name = one.name ?? "";

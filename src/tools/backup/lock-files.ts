@@ -9,7 +9,7 @@
  */
 import { toHex } from "../../platform/base/bytes.js";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { isRejected, type Store } from "./store/store.js";

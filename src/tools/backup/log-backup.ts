@@ -8,14 +8,14 @@
  *   tombstone or marker that was never backed up, the whole log is read again.
  */
 import { errorName } from "../../protocol/wire/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { isRemote, notDownloaded } from "../../client/admin/list-offsets.js";
 import { emptyTailEnd } from "../copy/detect-empty-log-tail.js";
-import { fetchError, fetchStored, type Place } from "../copy/fetch-and-append-requests.js";
+import { fetchError, fetchStored, type PartitionRef } from "../copy/fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { Pace } from "./concurrency-and-throttling.js";
+import type { Throttle } from "./throttle.js";
 import { type Batch, batchesIn, describeChunk, isSound } from "./data-file.js";
 import { type Position, positionOf, positions } from "./partition-offsets.js";
 import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";
@@ -30,7 +30,7 @@ const MARGIN_MS = 60_000;
 export interface Job {
   readonly side: ClusterClient;
   readonly store: Store;
-  readonly pace: Pace;
+  readonly pace: Throttle;
   /** The sizes of the data files that are already stored and need no upload, by key. */
   readonly files: Map<string, number>;
   /** The maximum size of a data file, unless it holds a single larger batch. */
@@ -67,18 +67,18 @@ export class LogBackup {
 
   constructor(
     readonly job: Job,
-    readonly place: Place,
+    readonly partitionRef: PartitionRef,
     earlier: { readonly log: StoredLog; readonly pointMs: number } | null,
   ) {
     if (earlier === null) return;
     const { start, end, chunks } = earlier.log;
-    const lost = chunks.findIndex((one) => job.files.get(chunkKey(place, one)) !== one.bytes);
+    const lost = chunks.findIndex((one) => job.files.get(chunkKey(partitionRef, one)) !== one.bytes);
     [this.start, this.end, this.#chunks, this.#completeMs] = [start, end, [...chunks], earlier.pointMs];
     if (lost >= 0) this.#keep(lost);
   }
 
   get stored(): StoredLog {
-    const { topic, partition } = this.place;
+    const { topic, partition } = this.partitionRef;
     return { topic, partition, start: this.start, end: this.end, chunks: this.#chunks };
   }
 
@@ -87,23 +87,23 @@ export class LogBackup {
   }
 
   lookUpStart(): Promise<number> {
-    return this.job.side.withRetries(this.place, () => this.#offset("start"));
+    return this.job.side.withRetries(this.partitionRef, () => this.#offset("start"));
   }
 
   async #offset(which: "start" | "end"): Promise<number> {
-    return positionOf(await positions(this.job.side, [this.place], which), this.place).offset;
+    return positionOf(await positions(this.job.side, [this.partitionRef], which), this.partitionRef).offset;
   }
 
   /** @throws TopicGone, UserError */
-  async extend(goal: Goal, lane: number): Promise<Outcome> {
+  async extend(goal: Goal, workerIndex: number): Promise<Outcome> {
     this.#raiseStart(Math.min(goal.start, goal.end.offset));
-    await this.#dropUntrue(goal, lane);
+    await this.#dropUntrue(goal, workerIndex);
     const isContinued = this.#chunks.length > 0;
-    if ((await this.#read(goal, lane)) === "changed") return "changed";
+    if ((await this.#read(goal, workerIndex)) === "changed") return "changed";
     const sinceMs = this.job.pace.clock.wallMs() - this.#completeMs + MARGIN_MS;
     if (isContinued && this.hasGaps && sinceMs >= (goal.deleteRetentionMs ?? Infinity)) {
       this.forget();
-      return this.extend(goal, lane);
+      return this.extend(goal, workerIndex);
     }
     this.#completeMs = goal.atMs;
     return "complete";
@@ -124,9 +124,9 @@ export class LogBackup {
     this.#chunks = this.#chunks.filter((one) => one.end > this.start);
   }
 
-  async #dropUntrue(goal: Goal, lane: number): Promise<void> {
+  async #dropUntrue(goal: Goal, workerIndex: number): Promise<void> {
     let count = this.#chunks.length;
-    while (count > 0 && !(await this.#isTrue(this.#chunks[count - 1] as Chunk, goal, lane))) count--;
+    while (count > 0 && !(await this.#isTrue(this.#chunks[count - 1] as Chunk, goal, workerIndex))) count--;
     if (count === this.#chunks.length && this.end <= goal.end.offset) return;
     this.isTruncated = true;
     this.#keep(count);
@@ -137,17 +137,17 @@ export class LogBackup {
    * Whether the log still contains the file's last batch. If compaction may have changed or removed the batch, it is
    * enough that the batch's leader epoch extends to the file's end offset.
    */
-  async #isTrue({ last, end }: Chunk, goal: Goal, lane: number): Promise<boolean> {
+  async #isTrue({ last, end }: Chunk, goal: Goal, workerIndex: number): Promise<boolean> {
     if (end > goal.end.offset) return false;
-    const [found] = (await this.#fetch({ offset: end - 1, maxBytes: 1 }, lane))?.batches ?? [];
+    const [found] = (await this.#fetch({ offset: end - 1, maxBytes: 1 }, workerIndex))?.batches ?? [];
     const { baseOffset, leaderEpoch, crc } = found?.header ?? {};
     if (baseOffset === last.base && leaderEpoch === last.epoch && crc === last.crc) return true;
     if (goal.deleteRetentionMs === null && found !== undefined && found.header.baseOffset < end) return false;
-    const after = await this.#fetch({ offset: end, maxBytes: 1, lastFetchedEpoch: last.epoch }, lane);
+    const after = await this.#fetch({ offset: end, maxBytes: 1, lastFetchedEpoch: last.epoch }, workerIndex);
     return after?.diverges === false;
   }
 
-  async #read(goal: Goal, lane: number): Promise<Outcome> {
+  async #read(goal: Goal, workerIndex: number): Promise<Outcome> {
     const { pace, chunkBytes } = this.job;
     let open = { batches: [] as Batch[], bytes: 0, hasGaps: false };
     let storing = Promise.resolve();
@@ -162,11 +162,13 @@ export class LogBackup {
     [this.position, this.hasGaps] = [this.end, false];
     try {
       while (this.position < goal.end.offset) {
-        const batches = await this.#next(goal, lane);
+        const batches = await this.#next(goal, workerIndex);
         if (batches === "changed") return "changed";
         if (batches === "empty-tail") {
           const offsets = `${this.position} to ${goal.end.offset - 1}`;
-          pace.line.warn(`${partitionKey(this.place)}: the cluster has no records at its last offsets, ${offsets}`);
+          pace.line.warn(
+            `${partitionKey(this.partitionRef)}: the cluster has no records at its last offsets, ${offsets}`,
+          );
           [this.position, this.hasGaps] = [goal.end.offset, true];
           break;
         }
@@ -189,7 +191,7 @@ export class LogBackup {
           }
           if (leaderEpoch > goal.end.epoch || lastOffset >= goal.end.offset) return "changed";
           if (!isSound(batch) || lastOffset < this.position)
-            throw new UserError(`${partitionKey(this.place)}: the batch at offset ${baseOffset} is corrupt`);
+            throw new UserError(`${partitionKey(this.partitionRef)}: the batch at offset ${baseOffset} is corrupt`);
           if (open.bytes + batch.bytes.length > chunkBytes || open.batches.length === CHUNK_BATCHES_MAX) await close();
           open.batches.push(batch);
           open.bytes += batch.bytes.length;
@@ -208,38 +210,44 @@ export class LogBackup {
   }
 
   /** @returns the batches starting at `position`, or the log start offset if that is greater than `position` */
-  #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
+  #next(goal: Goal, workerIndex: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
     const { side, pace } = this.job;
     const wanted = { offset: this.position, maxBytes: Math.min(FETCH_BYTES, pace.throttle ?? Infinity) };
-    return side.withRetries(this.place, async () => {
-      const found = await side.atLeader(this.place, (leader) => this.#fetchAt(leader, wanted), lane);
+    return side.withRetries(this.partitionRef, async () => {
+      const found = await side.atLeader(this.partitionRef, (leader) => this.#fetchAt(leader, wanted), workerIndex);
       if (found !== null && found.batches.length > 0) return found.batches;
       const start = await this.#offset("start");
       if (start > this.position) return start;
       if ((await this.#offset("end")) < goal.end.offset) return "changed";
-      const end = await side.atLeader(this.place, (leader) => emptyTailEnd(leader, this.place, this.position), lane);
+      const end = await side.atLeader(
+        this.partitionRef,
+        (leader) => emptyTailEnd(leader, this.partitionRef, this.position),
+        workerIndex,
+      );
       if (end !== null && end >= goal.end.offset) return "empty-tail";
-      throw new Retriable(`${partitionKey(this.place)} does not serve offset ${this.position}`);
+      throw new Retriable(`${partitionKey(this.partitionRef)} does not serve offset ${this.position}`);
     });
   }
 
-  #fetch(wanted: Parameters<typeof fetchStored>[2], lane: number) {
+  #fetch(wanted: Parameters<typeof fetchStored>[2], workerIndex: number) {
     const { side } = this.job;
-    return side.withRetries(this.place, () => side.atLeader(this.place, (one) => this.#fetchAt(one, wanted), lane));
+    return side.withRetries(this.partitionRef, () =>
+      side.atLeader(this.partitionRef, (one) => this.#fetchAt(one, wanted), workerIndex),
+    );
   }
 
   /** @returns null if the offset is out of range */
   async #fetchAt(leader: KafkaClient, wanted: Parameters<typeof fetchStored>[2]) {
-    const fetched = await fetchStored(leader, this.place, wanted);
+    const fetched = await fetchStored(leader, this.partitionRef, wanted);
     if (errorName(fetched.errorCode) === "OFFSET_OUT_OF_RANGE") return null;
-    const error = fetchError(this.job.side, this.place, fetched);
+    const error = fetchError(this.job.side, this.partitionRef, fetched);
     if (error !== null) throw error;
     const diverges = fetched.divergingEpoch.epoch >= 0;
     if (!diverges && fetched.highWatermark < wanted.offset) throw new Retriable("the leader is still catching up");
     const batches = batchesIn(fetched.records ?? new Uint8Array(0));
     const isWithheld = batches.length === 0 && !diverges && wanted.offset < fetched.highWatermark;
-    if (isWithheld && (await isRemote(leader, this.place, wanted.offset)))
-      throw notDownloaded(this.place, wanted.offset);
+    if (isWithheld && (await isRemote(leader, this.partitionRef, wanted.offset)))
+      throw notDownloaded(this.partitionRef, wanted.offset);
     return { batches, diverges };
   }
 
@@ -247,7 +255,7 @@ export class LogBackup {
     const { store, files, sent, pace } = this.job;
     const bytes = Buffer.concat(batches.map((one) => one.bytes));
     const chunk = describeChunk(bytes, batches, hasGaps ? pace.clock.wallMs() : null);
-    const key = chunkKey(this.place, chunk);
+    const key = chunkKey(this.partitionRef, chunk);
     if (files.get(key) !== chunk.bytes) {
       await store.put(key, bytes);
       files.set(key, chunk.bytes);

@@ -1,12 +1,12 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest references. */
 import { counted } from "../../platform/base/plurals.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
 import type { Ask } from "../common/prompts-and-progress.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { forEachConcurrently } from "./concurrency-and-throttling.js";
+import { forEachConcurrently } from "./throttle.js";
 import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
 import {
   chunkKey,

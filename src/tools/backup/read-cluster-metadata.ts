@@ -1,7 +1,7 @@
 /** Reads the metadata for a backup: topic, group and cluster settings, users, ACLs and quotas. */
 import { LOGGED_IN } from "../../platform/base/stable-error-message-phrases.js";
 import { observe } from "../apply/read-cluster-state.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/target-topic-settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";

@@ -2,7 +2,7 @@
 import { counted } from "../../platform/base/plurals.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { forEachConcurrently, type Pace } from "./concurrency-and-throttling.js";
+import { forEachConcurrently, type Throttle } from "./throttle.js";
 import { commandFor, readManifest, requireCatalog } from "./catalog.js";
 import { loadChunk } from "./data-file.js";
 import { type Chunk, chunkKey, CorruptBackupError, type StoredLog, sum } from "./manifest.js";
@@ -12,7 +12,7 @@ import { isArchived, type Store } from "./store/store.js";
 const SHOWN_MAX = 20;
 
 /** Reads each data file once. @returns an error message for each unreadable file, by key */
-export async function findCorruption(store: Store, logs: readonly StoredLog[], pace: Pace) {
+export async function findCorruption(store: Store, logs: readonly StoredLog[], pace: Throttle) {
   const files = new Map<string, { readonly of: TopicPartition; readonly chunk: Chunk }>();
   for (const log of logs) for (const chunk of log.chunks) files.set(chunkKey(log, chunk), { of: log, chunk });
   const bytes = sum([...files.values()], ({ chunk }) => chunk.bytes);
@@ -38,7 +38,7 @@ export async function backupsToVerify(store: Store, wanted: { readonly backup?: 
   return wanted.all === true ? ids : ids.filter((id) => newest.has(id));
 }
 
-export async function verify(store: Store, ids: readonly string[], pace: Pace) {
+export async function verify(store: Store, ids: readonly string[], pace: Throttle) {
   const known = new Map<string, string | null>();
   const problems = new Set<string>();
   const corrupt: string[] = [];

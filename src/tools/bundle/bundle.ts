@@ -7,7 +7,7 @@ import type { EventsView } from "../../platform/base/cluster-event-types.js";
 import { describeEvents } from "../../client/admin/broker-diagnostics-and-unregister.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { faultText, type FaultFormatter } from "../../client/cluster/connection-error-messages.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";
 import { listDisks } from "../disks/list.js";

@@ -8,7 +8,7 @@ import { describeMetrics, type Metric } from "../../client/admin/broker-diagnost
 import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { errorOf, grantAdvice, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { VERSION } from "../../client/connection/version.js";

@@ -4,7 +4,7 @@
  */
 import { thousands } from "../../platform/base/plurals.js";
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface Content {
   readonly text: string;

@@ -3,7 +3,7 @@ import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/terminal-table.js";
 import type { GroupRow } from "../../protocol/reports/group-view-types.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { UnhealthyPartition } from "../cluster/unhealthy-partition-causes.js";
 import { status } from "../cluster/status.js";

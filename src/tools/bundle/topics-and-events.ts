@@ -8,7 +8,7 @@ import { describeConfigs } from "../../client/admin/configs.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { topicSizes } from "../cluster/disk-usage.js";
 import { topicSummary } from "../cluster/topics.js";
 import { eventText, missingTexts, partitionsText } from "../events/event-text.js";

@@ -7,7 +7,7 @@ import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { lossesByDefaults } from "../apply/confirm-topic-change.js";
 import { HIDDEN, scrubbed } from "../bundle/redact-secrets.js";

@@ -7,7 +7,7 @@ import { named } from "../../platform/format/lists.js";
 import { DISK_UNRESPONSIVE } from "../../platform/base/stable-error-message-phrases.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 
 const CONNECT_MS = 1_000;
 

@@ -3,7 +3,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { rackCount, type RackedBroker } from "../../platform/base/rack-spread.js";
 import { exposureOf } from "../../protocol/security/unauthenticated-controller-check.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { Adviser } from "../common/suggested-commands.js";
 import { sharedLines } from "./broker-reported-problems.js";
 import { brokerSettings, UNDER_PRESSURE, visibleConfigs } from "./fetch-broker-configs.js";

@@ -13,7 +13,7 @@ import { type ClusterConnections, withConnections } from "../../client/cluster/c
 import { UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/command-result.js";

@@ -1,5 +1,5 @@
 /** What the nodes report about their certificates, for `status`, `check` and the console. */
-import type { ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
 

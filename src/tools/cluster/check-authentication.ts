@@ -1,7 +1,7 @@
 /** The part of `kontiki check` that reads each broker's settings and reports listeners that bypass authentication. */
 import { canDescribeConfigs, type ConfigValues, describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import {
   authenticatesClients,
   type UnauthenticatedListener,

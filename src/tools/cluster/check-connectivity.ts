@@ -10,7 +10,7 @@ import {
   tlsOptionsFor,
   type KafkaClient,
   type ConnectOptions,
-} from "../../client/cluster/single-broker-client.js";
+} from "../../client/cluster/kafka-client.js";
 import { isLoopback } from "../../node/parse-addresses.js";
 import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/identify-advertised-server.js";
 import { UNHEALTHY } from "../common/command-result.js";

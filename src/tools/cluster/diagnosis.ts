@@ -9,7 +9,7 @@ import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor } from "../common/suggested-commands.js";
 import type { QuorumStatus } from "../voters/await-quorum-leader.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/voter-and-learner-status.js";
@@ -142,7 +142,7 @@ function unhealthyPartitions(
     hasQuorum,
     slowDisks: replication.slowDisks ?? [],
   };
-  const judge = (topic: TopicLayout, one: Placement, partition: number) => {
+  const diagnosePartition = (topic: TopicLayout, one: Placement, partition: number) => {
     // A replica that a reassignment is still adding does not count as missing.
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id));
     const corruptFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
@@ -163,12 +163,12 @@ function unhealthyPartitions(
     ];
     return { minIsr: topic.minIsr, replicas, ...joinReasons(reasons.filter((reason) => reason !== null)) };
   };
-  const judged = new Map<Placement, ReturnType<typeof judge>>();
+  const diagnosed = new Map<Placement, ReturnType<typeof diagnosePartition>>();
   const unhealthy: UnhealthyPartition[] = [];
   for (const topic of layout)
     topic.partitions.forEach((one, partition) => {
-      let found = onDisks === null && replication.stalled.size === 0 ? judged.get(one) : undefined;
-      if (found?.minIsr !== topic.minIsr) judged.set(one, (found = judge(topic, one, partition)));
+      let found = onDisks === null && replication.stalled.size === 0 ? diagnosed.get(one) : undefined;
+      if (found?.minIsr !== topic.minIsr) diagnosed.set(one, (found = diagnosePartition(topic, one, partition)));
       const { replicas, reason, codes } = found;
       if (codes.length > 0)
         unhealthy.push({

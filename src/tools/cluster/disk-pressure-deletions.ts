@@ -7,7 +7,7 @@ import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import type { EarlyDeletion, LogDir } from "../../client/admin/log-dirs.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor, commandOn } from "../common/suggested-commands.js";
 import { isDeletedEarly } from "../disks/copy-restore-space-check.js";
 import { type Settings, UNDER_PRESSURE } from "./fetch-broker-configs.js";

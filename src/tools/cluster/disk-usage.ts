@@ -2,7 +2,7 @@
 import { describeLogDirs, type LogDir, type LogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 

@@ -14,7 +14,7 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { compareMetadata, currentLeaders } from "../../client/cluster/stale-metadata-checks.js";
 import { isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { errorOf, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { commandOn } from "../common/suggested-commands.js";
@@ -191,7 +191,7 @@ async function cutsOf(
   { offset, sinceMs }: { readonly offset: number | null; readonly sinceMs: number | null },
 ): Promise<readonly PartitionCut[]> {
   await cluster.refresh([topic]);
-  const places = chosen.map((partition) => ({ topic, partition }));
+  const topicPartitions = chosen.map((partition) => ({ topic, partition }));
   const leaders = new Map((await currentLeaders(cluster, [topic])).map(({ partition, leader }) => [partition, leader]));
   const leaderless = chosen.filter((partition) => (leaders.get(partition) ?? -1) < 0);
   if (leaderless.length > 0 && leaderless.every((partition) => cluster.leaderOf({ topic, partition }) >= 0))
@@ -202,7 +202,7 @@ async function cutsOf(
     throw new Retriable(
       `cannot empty topic ${topic}: no leader for ${named("partition", leaderless)}; use --partition to select other partitions; ${NOTHING}`,
     );
-  const cuts = await cluster.atLeaders(places, async (leader, led) => {
+  const cuts = await cluster.atLeaders(topicPartitions, async (leader, led) => {
     const numbers = led.map(({ partition }) => partition);
     const starts = await listTopicOffsets(leader, topic, numbers, "earliest");
     // Read the end before the last stable offset, so that records produced in between are not mistaken for an open

@@ -2,7 +2,7 @@
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 

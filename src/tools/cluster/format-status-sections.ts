@@ -2,7 +2,7 @@
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/terminal-table.js";
-import type { ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import type { Adviser } from "../common/suggested-commands.js";
 import type { QuorumInfo } from "../voters/voter-and-learner-status.js";
 import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";

@@ -1,5 +1,5 @@
 /** The memory budgets that brokers report as full or nearly full, for `status`, `explain` and the console. */
-import type { ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { sharedLines } from "./broker-reported-problems.js";
 
 export type MemoryPressure = ReportedState["memory"][number] & { readonly broker: number };

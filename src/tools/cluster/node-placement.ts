@@ -3,7 +3,7 @@ import { describeMetrics, type NodeMetrics } from "../../client/admin/broker-dia
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { PLACEMENT_METRIC, rackCount, type RackedBroker } from "../../platform/base/rack-spread.js";
 import type { QuorumStatus } from "../voters/await-quorum-leader.js";
 import { describeMembers } from "../voters/voter-and-learner-status.js";

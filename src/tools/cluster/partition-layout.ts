@@ -4,7 +4,7 @@ import { configValues } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
 import { describeMetadata, leaderlessElrs, type PartitionDescription } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { hasMarker, THROTTLED_REPLICAS } from "../reassign/throttled-replica-list.js";
 import { RESTORE_MARKER } from "./detect-unfinished-restore.js";

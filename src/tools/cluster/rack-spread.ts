@@ -3,7 +3,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { isRackOfMachine, rackCount, type RackedBroker, Racks } from "../../platform/base/rack-spread.js";
+import { isRackOfMachine, rackCount, type RackedBroker, RackSpread } from "../../platform/base/rack-spread.js";
 import type { Adviser } from "../common/suggested-commands.js";
 import type { QuorumMember } from "../voters/voter-and-learner-status.js";
 import type { BrokerInfo } from "./brokers.js";
@@ -23,7 +23,7 @@ export interface SharedRack extends TopicPartition {
  */
 export function sharedRacks(layout: Layout, brokers: readonly BrokerInfo[]): readonly SharedRack[] {
   if (rackCount(brokers) < 2) return [];
-  const racks = new Racks(brokers);
+  const racks = new RackSpread(brokers);
   const up = brokers.filter(({ state }) => state === "up");
   const byReplicas = new Map<string, SharedRack["racks"] | null>();
   return layout.flatMap(({ name: topic, partitions }) =>
@@ -44,7 +44,7 @@ export function withCordons(
   cordoned: readonly number[],
 ) {
   if (cordoned.length === 0) return shared;
-  const [racks, up] = [new Racks(brokers), brokers.filter(({ state }) => state === "up")];
+  const [racks, up] = [new RackSpread(brokers), brokers.filter(({ state }) => state === "up")];
   return shared.map((one): SharedRack => {
     const targets = [...new Set(racks.repairs(one.replicas, up).map(({ to }) => to.id))];
     return targets.every((id) => cordoned.includes(id)) ? { ...one, cordoned: targets } : one;
@@ -98,7 +98,7 @@ export function quorumRack(
   nodes: readonly RackedBroker[],
 ): QuorumRack | null {
   if (rackCount(nodes) < 2) return null;
-  const racks = new Racks(nodes);
+  const racks = new RackSpread(nodes);
   const all = members.filter(({ role }) => role !== "learner").map(({ id }) => id);
   for (const [rack, voters] of groupBy(all, (id) => racks.of(id)))
     if (rack !== null && voters.length > 1 && 2 * voters.length >= all.length) return { rack, voters };

@@ -5,7 +5,7 @@ import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { ReplicationReport } from "../../client/admin/describe-replication-progress.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Adviser, commandOn } from "../common/suggested-commands.js";
 

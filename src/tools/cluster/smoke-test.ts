@@ -8,7 +8,7 @@ import { partitionOfKey } from "../../protocol/wire/partitioning-hashes.js";
 import { initProducerId } from "../../client/admin/producers.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { VERSION } from "../../client/connection/version.js";
 import type { CommandResult } from "../common/command-result.js";

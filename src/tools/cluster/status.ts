@@ -6,7 +6,7 @@ import { describeTier } from "../../client/admin/describe-tier.js";
 import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { adviserFor } from "../common/suggested-commands.js";
 import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { readBack } from "../common/read-back.js";
@@ -50,25 +50,28 @@ interface StatusOptions {
   readonly bootstrap?: string;
 }
 
-export async function status(client: KafkaClient, options: StatusOptions = { all: false }): Promise<Look["result"]> {
-  const read = async (): Promise<Look> => {
+export async function status(
+  client: KafkaClient,
+  options: StatusOptions = { all: false },
+): Promise<StatusSnapshot["result"]> {
+  const read = async (): Promise<StatusSnapshot> => {
     const state = await client.reportedState();
     return state?.isServing === false
       ? outsideCluster(client, state)
-      : withClusterClient(client, (cluster) => look(cluster, options));
+      : withClusterClient(client, (cluster) => readStatus(cluster, options));
   };
   return (await readBack(client.reach.clock, SETTLING, read, ({ mayPass }) => !mayPass)).state.result;
 }
 
-export type StatusReport = Awaited<ReturnType<typeof look>>["result"]["data"];
+export type StatusReport = Awaited<ReturnType<typeof readStatus>>["result"]["data"];
 
-interface Look {
+interface StatusSnapshot {
   readonly result: CommandResult & { readonly data: StatusReport };
   readonly mayPass: boolean;
 }
 
 /** Builds the status from a broker that has not joined its cluster, and therefore has no metadata. */
-async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<Look> {
+async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<StatusSnapshot> {
   const problem = outsideProblem(state, await askQuorum(client));
   const data = {
     clusterId: "",
@@ -96,7 +99,7 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
   return { result: { text: unhealthyText([problem]), data, exitCode: UNHEALTHY }, mayPass: true };
 }
 
-async function look(brokerClients: ClusterClient, options: StatusOptions) {
+async function readStatus(brokerClients: ClusterClient, options: StatusOptions) {
   const client = brokerClients.first;
   const { all, hasOptions = true, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;

@@ -14,7 +14,7 @@ import {
 import { describeTier, type TierReport } from "../../client/admin/describe-tier.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { type Adviser, commandOn } from "../common/suggested-commands.js";
 import { brokerStates } from "./broker-reported-problems.js";
 

@@ -8,7 +8,7 @@ import { canDescribeLogDirs, type Compaction, describeLogDirs } from "../../clie
 import type { PartitionDescription } from "../../client/admin/topics.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type DeletedEarly, deletedEarlyIn } from "./disk-pressure-deletions.js";
 

@@ -21,7 +21,7 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, rejectionIn, UserError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -214,7 +214,7 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
 
 /** Reads the partitions' offsets and disk usage. Omits data that a broker does not return or this user may not see. */
 function logsOf(client: KafkaClient, { name, partitions }: TopicDescription) {
-  const look = async (cluster: ClusterClient) => {
+  const describe = async (cluster: ClusterClient) => {
     const { clients } = await cluster.everyBroker(undefined, GRACE_MS);
     const offsets = async (spec: "earliest" | "latest") => {
       const found = await concurrentFlatMap(clients, async ([id, leader]) => {
@@ -232,7 +232,7 @@ function logsOf(client: KafkaClient, { name, partitions }: TopicDescription) {
       ...(await topicOnDisks((await client.may("describe")) ? clients : new Map(), partitions)),
     };
   };
-  return withClusterClient(client, look);
+  return withClusterClient(client, describe);
 }
 
 /** The options of `kontiki topics alter`. */

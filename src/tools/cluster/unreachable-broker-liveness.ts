@@ -4,7 +4,7 @@
  */
 import { WAITING_FOR } from "../../platform/base/stable-error-message-phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { askQuorum, type QuorumStatus } from "../voters/await-quorum-leader.js";
 import { brokerSettings } from "./fetch-broker-configs.js";
 
@@ -16,7 +16,7 @@ const DEADLINE_MS = 10_000;
 const RETRY_MS = 250;
 
 /** The state of the cluster at one moment. */
-export interface Look {
+export interface LivenessSnapshot {
   readonly atMs: number;
   /** Brokers that the cluster lists as up. */
   readonly listed: ReadonlySet<number>;
@@ -27,7 +27,12 @@ export interface Look {
  * Returns true if the cluster has received a request from the broker since the `first` poll, or null if undecided.
  * @param sessionMs how long an unresponsive broker remains listed, or Infinity if unknown
  */
-export function isRunning(id: number, first: Look, last: Look, sessionMs: number): boolean | null {
+export function isRunning(
+  id: number,
+  first: LivenessSnapshot,
+  last: LivenessSnapshot,
+  sessionMs: number,
+): boolean | null {
   if (!last.listed.has(id)) return false;
   const { quorum } = last;
   if (quorum.kind === "leaderless") return isAwaited(quorum.why, id) ? false : null;
@@ -60,9 +65,9 @@ export async function runningBrokers(
     if (own !== null && found.has(own)) found.set(own, true); // the broker that responded is running
     const sessionMs = open().length === 0 || own === null ? Infinity : await sessionMsOf(client, own);
     const startedMs = clock.nowMs();
-    let first: Look | null = null;
+    let first: LivenessSnapshot | null = null;
     while (open().length > 0 && clock.nowMs() - startedMs < DEADLINE_MS) {
-      const last = await look(client);
+      const last = await takeSnapshot(client);
       // Fetch times from different quorum leaders are not comparable.
       if (first === null || termOf(first) !== termOf(last)) first = last;
       for (const id of open()) found.set(id, isRunning(id, first, last, sessionMs));
@@ -76,9 +81,10 @@ export async function runningBrokers(
   return found;
 }
 
-const termOf = ({ quorum }: Look): number | string => (quorum.kind === "led" ? quorum.quorum.term : quorum.kind);
+const termOf = ({ quorum }: LivenessSnapshot): number | string =>
+  quorum.kind === "led" ? quorum.quorum.term : quorum.kind;
 
-async function look(client: KafkaClient): Promise<Look> {
+async function takeSnapshot(client: KafkaClient): Promise<LivenessSnapshot> {
   const { brokers } = await client.metadata([]);
   const quorum = await askQuorum(client);
   return { atMs: client.reach.clock.nowMs(), listed: new Set(brokers.map((one) => one.nodeId)), quorum };

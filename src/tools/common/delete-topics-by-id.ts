@@ -2,7 +2,7 @@
 import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { Result } from "../../client/admin/results.js";
 import { canDeleteById, deleteTopics, describeTopic, type TopicOptions } from "../../client/admin/topics.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 const RECREATED =
   "the topic was deleted and created again after its records were counted; the new topic was not deleted";

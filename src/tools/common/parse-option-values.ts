@@ -3,7 +3,7 @@
  * describes the accepted format.
  */
 import { UsageError } from "../../client/cluster/errors.js";
-import type { Address } from "../../client/cluster/single-broker-client.js";
+import type { Address } from "../../client/cluster/kafka-client.js";
 import { commaList, numberRanges } from "../../platform/format/lists.js";
 import { parseSize } from "../../platform/format/sizes.js";
 import { type Moment, parseTime } from "../../platform/format/times.js";

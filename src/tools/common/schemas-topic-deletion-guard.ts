@@ -8,7 +8,7 @@ import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
 import { countRecords, lossText } from "./topic-deletion-record-counts.js";

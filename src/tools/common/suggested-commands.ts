@@ -1,7 +1,7 @@
 /** Formats the commands that messages suggest, so that they work when copied and pasted. */
 import { commandTarget } from "../../platform/host/process/command-target.js";
 import { isLoopback } from "../../node/parse-addresses.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { addresses } from "./parse-option-values.js";
 import { quoted } from "../../platform/format/shell-quoting.js";
 

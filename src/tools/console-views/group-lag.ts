@@ -10,17 +10,17 @@ import type { GroupSummary } from "../../client/admin/describe-broker-activity.j
 import { describeGroup, listGroups } from "../../client/admin/groups.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { lagReasons } from "../explain/explain.js";
 import { offsetsOfGroup } from "../groups/read-group-state.js";
 import { progress } from "../groups/lag.js";
 import { type Lagging, mayBeMarkers } from "../groups/lag-without-transaction-markers.js";
-import type { Loaded } from "./activity/load-cost-cache.js";
-import { loadLogs, type Logs } from "./activity/partition-offsets.js";
+import type { Loaded } from "./activity/cost-cache.js";
+import { loadLogs, type Logs } from "./activity/topic-logs.js";
 import { lagsInView } from "./activity/lag-without-transaction-markers.js";
 import type { GroupLag } from "./activity/view-cache.js";
-import { responseWithin, COSTS, type ViewPoll } from "./activity/per-poll-broker-connections.js";
+import { responseWithin, COSTS, type ViewPoll } from "./activity/view-poll.js";
 
 export const NAMED_TOPICS = 3;
 /**

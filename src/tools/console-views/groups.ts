@@ -25,19 +25,19 @@ import {
 import { describeHeld, describeShareGroupOffsets, type HeldPartition } from "../../client/admin/share-groups.js";
 import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { offsetsByKey, UnknownGroup } from "../groups/read-group-state.js";
 import { sumGivenUp } from "../groups/share-discarded-record-totals.js";
 import { assumptionNotes, progress } from "../groups/lag.js";
-import { loadLogs, type Logs } from "./activity/partition-offsets.js";
+import { loadLogs, type Logs } from "./activity/topic-logs.js";
 import { lagsInView } from "./activity/lag-without-transaction-markers.js";
 import type { ViewCache } from "./activity/view-cache.js";
 import { stepsOf, sumOfSteps } from "./activity/traffic.js";
-import { COSTS, type ViewPoll, withViewPoll } from "./activity/per-poll-broker-connections.js";
+import { COSTS, type ViewPoll, withViewPoll } from "./activity/view-poll.js";
 import { groupLags, NAMED_TOPICS, sumOfKnown, undoneOf } from "./group-lag.js";
-import { lagSeries } from "./group-lag-history.js";
+import { lagSeries } from "./lag-samples.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
 
 const LIMITS = { members: 200, held: 100, owners: 5, ranges: 50 } as const;
@@ -86,21 +86,21 @@ export async function groupView(
       throw new Retriable(`broker ${coordinator}, the coordinator of group ${name}, does not respond or is loading`);
     const { membership, committed, share } = found;
     const owners = ownersOf(membership);
-    const places = [...new Set([...committed.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
-    if (places.length === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${name} does not exist`);
-    const logs = await loadLogs(visit, [...new Set(places.map(({ topic }) => topic))]);
-    visit.spend(logs.costMs + 4 * COSTS.request + (places.length + membership.members.length) * 3 * COSTS.row);
+    const topicPartitions = [...new Set([...committed.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
+    if (topicPartitions.length === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${name} does not exist`);
+    const logs = await loadLogs(visit, [...new Set(topicPartitions.map(({ topic }) => topic))]);
+    visit.spend(logs.costMs + 4 * COSTS.request + (topicPartitions.length + membership.members.length) * 3 * COSTS.row);
     // Member assignments can include topics that this user may not describe.
-    const measured = places
-      .filter((place) => committed.has(partitionKey(place)) || logs.value.has(place.topic))
-      .map((place): GroupPartitionRow => {
-        const key = partitionKey(place);
-        const bounds = logs.value.get(place.topic)?.bounds(place.partition) ?? null;
+    const measured = topicPartitions
+      .filter((partition) => committed.has(partitionKey(partition)) || logs.value.has(partition.topic))
+      .map((partition): GroupPartitionRow => {
+        const key = partitionKey(partition);
+        const bounds = logs.value.get(partition.topic)?.bounds(partition.partition) ?? null;
         const state = progress(committed.get(key) ?? null, bounds, membership.type);
         const members = (owners.get(key) ?? []).slice(0, LIMITS.owners).map((one) => one.name);
         const undone = share?.lags.get(key) ?? null;
         return {
-          ...place,
+          ...partition,
           ...state,
           lag: undone === null ? state.lag : Math.min(undone, state.lag ?? undone),
           members,

@@ -6,7 +6,7 @@ import type { BrokerReport } from "../../protocol/reports/raft-zookeeper-status.
 import type { QuorumView } from "../../protocol/reports/quorum-view-types.js";
 import { describeCoordination } from "../../client/admin/quorum.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { joinBrokers } from "../../protocol/reports/merge-broker-reports.js";
 
 /** The timeout for each additional broker, which responds from memory. */

@@ -8,7 +8,7 @@ import type {
   SubjectView,
 } from "../../protocol/reports/schema-subject-view-types.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { NoRegistry, unlessMissing } from "../../client/schemas/errors.js";
 import { RegistryClient, type Version } from "../../client/schemas/registry-client.js";

@@ -8,8 +8,8 @@ import { someNames } from "../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { fetchRecords } from "../records/fetch-records.js";
 import { emptyTailEnd, noRecordsText } from "./detect-empty-log-tail.js";
-import { type Sides, wayOut } from "./partition-position-tracker.js";
-import { SchemaSummary } from "./summarize-schemas-topic.js";
+import { type Sides, wayOut } from "./partition-copy.js";
+import { SchemaSummary } from "./schema-summary.js";
 import type { TopicSelection } from "./topic-selection.js";
 
 /**
@@ -45,35 +45,35 @@ export async function checkSchemas(
 const hasSchemas = (side: ClusterClient): boolean => side.partitionCount(SCHEMAS_TOPIC) > 0;
 
 export async function summarizeSchemas(side: ClusterClient, warn: Sides["warn"]): Promise<SchemaSummary> {
-  const survey = new SchemaSummary();
+  const summary = new SchemaSummary();
   try {
-    if (hasSchemas(side)) await readSchemas(side, survey);
+    if (hasSchemas(side)) await readSchemas(side, summary);
   } catch (error) {
     if (!isDenied(error)) throw error;
     warn(`${side.name}: this user is not authorized to read ${SCHEMAS_TOPIC}, so its schemas are not checked`);
   }
-  return survey;
+  return summary;
 }
 
-async function readSchemas(side: ClusterClient, survey: SchemaSummary): Promise<void> {
-  const place = { topic: SCHEMAS_TOPIC, topicId: side.topicId(SCHEMAS_TOPIC), partition: 0 };
+async function readSchemas(side: ClusterClient, summary: SchemaSummary): Promise<void> {
+  const partitionRef = { topic: SCHEMAS_TOPIC, topicId: side.topicId(SCHEMAS_TOPIC), partition: 0 };
   let [from, end] = [0, Infinity];
   const readMore = () =>
-    side.atLeader(place, async (leader) => {
-      const [fetched] = await fetchRecords(leader, [{ ...place, from, end }], true);
+    side.atLeader(partitionRef, async (leader) => {
+      const [fetched] = await fetchRecords(leader, [{ ...partitionRef, from, end }], true);
       const before = from;
       if (fetched?.error === "out-of-range")
         from = (await listTopicOffsets(leader, SCHEMAS_TOPIC, [0], "earliest")).get(0) ?? from;
       else if (fetched?.error != null) throw fetched.error;
       else end = Math.min(end, fetched?.logEnd ?? end);
       for (const { records, next } of fetched?.batches ?? []) {
-        for (const { key, value } of records) survey.add(key, value);
+        for (const { key, value } of records) summary.add(key, value);
         from = next;
       }
       if (from > before || from >= end) return;
-      const tailEnd = await emptyTailEnd(leader, place, from);
-      if (tailEnd === null) throw new Retriable(noRecordsText(place, from));
+      const tailEnd = await emptyTailEnd(leader, partitionRef, from);
+      if (tailEnd === null) throw new Retriable(noRecordsText(partitionRef, from));
       from = tailEnd;
     });
-  while (from < end) await side.withRetries(place, readMore);
+  while (from < end) await side.withRetries(partitionRef, readMore);
 }

@@ -21,7 +21,7 @@ import {
   splitBatches,
   type BatchHeader,
 } from "../../protocol/records/batch.js";
-import { assembleBatch, Section, varintBytes } from "../../protocol/records/batch-builder.js";
+import { assembleBatch, RecordsSection, varintBytes } from "../../protocol/records/build-batch.js";
 import { codecName, compress } from "../../protocol/records/compression-codecs.js";
 import { buildMarker } from "../../protocol/records/control-records.js";
 import { eachRecord, RecordCursor, recordsSection } from "../../protocol/records/record-reader.js";
@@ -139,7 +139,7 @@ function cut(
   { from, to }: { readonly from: number; readonly to: number },
 ): Kept {
   const cursor = new RecordCursor(recordsSection(batch, header), header.recordCount);
-  const out = new Section(cursor.section.length);
+  const out = new RecordsSection(cursor.section.length);
   let [recordCount, maxTimestamp] = [0, -1];
   while (cursor.next()) {
     const offsetDelta = header.baseOffset + cursor.offsetDelta - from;

@@ -3,12 +3,12 @@
  * need no translation.
  */
 import { Semaphore } from "../../platform/base/semaphore.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell-quoting.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { awaitCoordinator } from "./await-coordinator.js";
-import type { Sides } from "./partition-position-tracker.js";
+import type { Sides } from "./partition-copy.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { GROUPS, listAtCoordinators } from "../../client/cluster/list-across-coordinators.js";
 import { describeGroup, type GroupDescription, isAbsent, listGroups } from "../../client/admin/groups.js";

@@ -5,13 +5,13 @@
  *   topic-selection.ts ─▶ prepare-target-topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts
  *     ─▶ record-copy-loop.ts ─▶ copy-group-offsets.ts ─▶ format-progress-and-summary.ts
  *
- * record-copy-loop.ts uses tracked-topics.ts, partition-position-tracker.ts, resume.ts, convert-fetched-batches.ts and
+ * record-copy-loop.ts uses tracked-topics.ts, partition-copy.ts, resume.ts, convert-fetched-batches.ts and
  * disk-space-gate.ts.
  */
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import { aimedAt } from "../common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { DiskSpaceResult } from "../disks/copy-restore-space-check.js";
 import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
@@ -20,7 +20,7 @@ import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-usage.js";
 import { copyGroups } from "./copy-group-offsets.js";
-import { RecordsCopy } from "./record-copy-loop.js";
+import { RecordCopyLoop } from "./record-copy-loop.js";
 import { arrivedText, planResult, progressText, resultOf } from "./format-progress-and-summary.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import {
@@ -39,7 +39,7 @@ import { planTopics, prepareTopics, type TopicPlan } from "./prepare-target-topi
 import { addUsers, planUsers, withUsers } from "./users.js";
 import type { StoredUsers } from "../access/import-scram-credentials.js";
 
-const LOOK_EVERY_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 /** Outlasts the session timeouts of Kafka and ZooKeeper, after which a crashed broker is no longer listed. */
 const VERIFY_LEADERS: RetryPolicy = { forMs: 30_000, everyMs: 500 };
 
@@ -69,7 +69,7 @@ export interface CopyOptions {
   /** Bytes per second. */
   readonly throttle?: number | undefined;
   /** The interval for refreshing leaders and discovering new partitions and topics. Defaults to 10 seconds. */
-  readonly lookEveryMs?: number | undefined;
+  readonly checkIntervalMs?: number | undefined;
   readonly isStopped: () => boolean;
 }
 
@@ -84,7 +84,7 @@ export async function copy(
   line: Pick<ProgressLine, "everyMs" | "note" | "warn">,
 ): Promise<CommandResult> {
   const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
-  const { replicas = null, lookEveryMs = LOOK_EVERY_MS } = options;
+  const { replicas = null, checkIntervalMs = CHECK_INTERVAL_MS } = options;
   const selection = new TopicSelection(options.topics, options.exclude);
   const { clock } = clients.target.reach;
   const [source, target] = [clusterOf(clients.source, "source"), clusterOf(clients.target, "target")];
@@ -126,12 +126,18 @@ export async function copy(
     }
     const prepared = await during(prepareTopics(sides, plans), () => "creating topics");
     if (users !== null) await addUsers(sides, users);
-    const scope = new TrackedTopics(sides, prepared, { selection, follow, replicas, lookEveryMs, isStopped });
+    const scope = new TrackedTopics(sides, prepared, { selection, follow, replicas, checkIntervalMs, isStopped });
     let unverifiedLeaders: string | null = null;
     const checkLeaders = async () => {
       if (final) unverifiedLeaders = await verifyLeaders(source, scope);
     };
-    const records = new RecordsCopy(sides, scope, { follow, throttle, roundMs: lookEveryMs, isStopped, checkLeaders });
+    const records = new RecordCopyLoop(sides, scope, {
+      follow,
+      throttle,
+      roundMs: checkIntervalMs,
+      isStopped,
+      checkLeaders,
+    });
     await during(records.run(), () => progressText(scope.partitions, spentMs(), follow));
     const { topics, partitions } = scope;
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));

@@ -10,10 +10,10 @@
  * Mistaking a slow source for an empty tail would lose records, so any doubtful case is treated as slow.
  */
 import { errorName } from "../../protocol/wire/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { describeConfigs } from "../../client/admin/configs.js";
-import { fetchStored, type Place, SLOW_READ_MS } from "./fetch-and-append-requests.js";
+import { fetchStored, type PartitionRef, SLOW_READ_MS } from "./fetch-and-append-requests.js";
 
 /** The tiered storage settings of Apache Kafka, Confluent and Redpanda. Apache Kafka does not compact such topics. */
 const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.read"];
@@ -23,14 +23,18 @@ const AT_ONCE_MS = SLOW_READ_MS / 5;
  * @returns the high watermark if there is no batch between `offset` and it, or else null
  * @throws UserError, Retriable
  */
-export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: number): Promise<number | null> {
-  const [{ configs: settings }] = await describeConfigs(leader, "topic", [place.topic]);
+export async function emptyTailEnd(
+  leader: KafkaClient,
+  partitionRef: PartitionRef,
+  offset: number,
+): Promise<number | null> {
+  const [{ configs: settings }] = await describeConfigs(leader, "topic", [partitionRef.topic]);
   if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))
     return null;
   const { clock } = leader.reach;
   const probe = async (at: number) => {
     const beganMs = clock.nowMs();
-    const { errorCode, records, highWatermark } = await fetchStored(leader, place, { offset: at, maxBytes: 1 });
+    const { errorCode, records, highWatermark } = await fetchStored(leader, partitionRef, { offset: at, maxBytes: 1 });
     const isNothing = (records?.length ?? 0) === 0 && clock.nowMs() - beganMs < AT_ONCE_MS;
     return { isNothing, error: errorName(errorCode), end: Number(highWatermark) };
   };

@@ -14,9 +14,9 @@ import { readDiskUsage } from "./disk-usage.js";
 import { NoDiskSpace } from "./fetch-and-append-requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
-const LOOK_EVERY_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 /** The poll interval while disk space is insufficient. */
-const LOOK_AGAIN_MS = 500;
+const RECHECK_MS = 500;
 /** Exceeds the total size of all in-flight appends. */
 const TIGHT_BYTES = 256 * 1024 * 1024;
 /** The same timeout as for other retriable errors. */
@@ -34,8 +34,8 @@ interface Watched {
 export class DiskSpaceGate {
   readonly #clock: Clock;
   #byPartition: ReadonlyMap<string, readonly Watched[]> = new Map();
-  #lookedMs = -Infinity;
-  #looking: Promise<void> | null = null;
+  #checkedMs = -Infinity;
+  #checking: Promise<void> | null = null;
   /** Admitted appends that the last poll may not reflect. */
   readonly #passed = new Set<{ readonly key: string; readonly bytes: number; isDone: boolean }>();
   readonly #announced = new Set<string>();
@@ -61,7 +61,7 @@ export class DiskSpaceGate {
       if (this.#clock.nowMs() >= untilMs)
         throw new UserError(`no progress for ${durationText(TIMEOUT_MS)}: ${admitted.message}`);
       this.announce(admitted);
-      await this.#clock.sleep(LOOK_AGAIN_MS);
+      await this.#clock.sleep(RECHECK_MS);
     }
   }
 
@@ -107,17 +107,17 @@ export class DiskSpaceGate {
 
   async #refresh(key: string, bytes: number): Promise<void> {
     const short = this.#shortOf(key, bytes);
-    const everyMs = this.#byPartition.has(key) && short === undefined ? LOOK_EVERY_MS : LOOK_AGAIN_MS;
-    if (this.#clock.nowMs() - this.#lookedMs >= everyMs || short?.disk.atRisk === null)
-      await (this.#looking ??= this.#look().finally(() => (this.#looking = null)));
+    const everyMs = this.#byPartition.has(key) && short === undefined ? CHECK_INTERVAL_MS : RECHECK_MS;
+    if (this.#clock.nowMs() - this.#checkedMs >= everyMs || short?.disk.atRisk === null)
+      await (this.#checking ??= this.#check().finally(() => (this.#checking = null)));
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     for (const one of this.#passed) if (one.isDone) this.#passed.delete(one);
     await nullOnError(this.side.lookUp([], 0), Retriable); // refresh, to stop polling a hung broker once it is fenced
-    const { survey, silent } = await readDiskUsage(this.side, TIGHT_BYTES);
+    const { inventory, silent } = await readDiskUsage(this.side, TIGHT_BYTES);
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
-    const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {
+    const seen = ("disks" in inventory ? inventory.disks : []).map((disk): Watched => {
       const unseen = [...this.#passed].reduce((sum, { key, bytes }) => sum + (disk.replicas.has(key) ? bytes : 0), 0);
       return { disk, availableBytes: usableBytesOf(disk) - unseen };
     });
@@ -126,6 +126,6 @@ export class DiskSpaceGate {
     );
     const byKey = groupBy(replicas, ({ key }) => key);
     this.#byPartition = new Map(Array.from(byKey, ([key, some]) => [key, some.map(({ one }) => one)]));
-    this.#lookedMs = this.#clock.nowMs();
+    this.#checkedMs = this.#clock.nowMs();
   }
 }

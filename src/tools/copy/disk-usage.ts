@@ -1,5 +1,5 @@
 /** Reads the disk usage of the target cluster of a copy or restore, as input for disks/copy-restore-space-check.ts. */
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { nullOnError, Retriable } from "../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../cluster/fetch-broker-configs.js";
 import {
@@ -8,7 +8,7 @@ import {
   nearBytesOf,
   checkDiskSpace,
   type DiskSpaceResult,
-  type Survey,
+  type DiskInventory,
   type TargetDisk,
 } from "../disks/copy-restore-space-check.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -25,7 +25,7 @@ import { configValues } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 
 /** Selects a dedicated connection, because responses are ordered and appends wait for replication. */
-const LANE = -1;
+const CONNECTION_INDEX = -1;
 const ABOUT_PRESSURE: readonly string[] = [
   UNDER_PRESSURE,
   "cleanup.policy",
@@ -47,11 +47,11 @@ export async function checkTargetDiskSpace(
   const bytes = incoming.reduce((sum, one) => sum + one.bytes, 0);
   if (bytes === 0) return { is: "enough" };
   await side.lookUp([]);
-  const { survey, silent } = await readDiskUsage(side, bytes);
-  const verdict = checkDiskSpace(survey, incoming, replaced, aim);
-  if (silent.length === 0 || "unknown" in survey) return verdict;
+  const { inventory, silent } = await readDiskUsage(side, bytes);
+  const result = checkDiskSpace(inventory, incoming, replaced, aim);
+  if (silent.length === 0 || "unknown" in inventory) return result;
   const text = `free disk space was not checked: broker ${silent.join(", ")} is not responding`;
-  return { is: "unknown", text: verdict.is === "short" ? `${text}; on the remaining brokers, ${verdict.text}` : text };
+  return { is: "unknown", text: result.is === "short" ? `${text}; on the remaining brokers, ${result.text}` : text };
 }
 
 /**
@@ -61,29 +61,29 @@ export async function checkTargetDiskSpace(
 export async function readDiskUsage(
   side: ClusterClient,
   bytes: number,
-): Promise<{ readonly survey: Survey; readonly silent: readonly number[] }> {
+): Promise<{ readonly inventory: DiskInventory; readonly silent: readonly number[] }> {
   const { brokers } = side;
   const found = await Promise.all(
     brokers.map((broker) =>
       nullOnError(
-        side.atBroker(broker, (client) => disksAt(client, broker, bytes), LANE),
+        side.atBroker(broker, (client) => disksAt(client, broker, bytes), CONNECTION_INDEX),
         Retriable,
       ),
     ),
   );
   const disks = found.flatMap((one) => (one !== null && "disks" in one ? one.disks : []));
-  const survey = found.find((one) => one !== null && "unknown" in one) ?? { disks };
-  return { survey, silent: brokers.filter((_, i) => found[i] === null) };
+  const inventory = found.find((one) => one !== null && "unknown" in one) ?? { disks };
+  return { inventory, silent: brokers.filter((_, i) => found[i] === null) };
 }
 
 /** Returns the given topics whose records are currently subject to deletion under disk pressure. */
 export async function pressedTopics(side: ClusterClient, names: readonly string[]): Promise<readonly string[]> {
-  const { survey } = await readDiskUsage(side, 0);
-  const pressed = new Set("disks" in survey ? survey.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
+  const { inventory } = await readDiskUsage(side, 0);
+  const pressed = new Set("disks" in inventory ? inventory.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
   return names.filter((name) => pressed.has(name));
 }
 
-async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<Survey> {
+async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<DiskInventory> {
   const unreported = { unknown: `broker ${broker} does not report its free disk space` };
   if (!(await client.may("describe")))
     return {

@@ -6,7 +6,7 @@ import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/wire/i
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
 import { baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
@@ -22,7 +22,7 @@ const REPLICATION_MS = LEADER_REQUEST_MS - 5_000;
  */
 export const SLOW_READ_MS = LEADER_REQUEST_MS - 5_000;
 
-export interface Place extends TopicPartition {
+export interface PartitionRef extends TopicPartition {
   readonly topicId: Uuid;
 }
 
@@ -35,13 +35,13 @@ export type Fetched = FetchResponse["responses"][number]["partitions"][number];
  */
 export async function fetchCommitted(
   client: KafkaClient,
-  wanted: readonly (Place & { readonly offset: number })[],
+  wanted: readonly (PartitionRef & { readonly offset: number })[],
   { maxWaitMs, maxBytes = RESPONSE_MAX_BYTES }: { readonly maxWaitMs: number; readonly maxBytes?: number },
 ): Promise<ReadonlyMap<string, Fetched>> {
   const partitionMaxBytes = Math.min(maxBytes, Math.max(PARTITION_MIN_BYTES, Math.floor(maxBytes / wanted.length)));
   const topics = [...groupBy(wanted, (one) => one.topic)].map(([topic, ones]) => ({
     topic,
-    topicId: (ones[0] as Place).topicId, // `groupBy` returns no empty lists
+    topicId: (ones[0] as PartitionRef).topicId, // `groupBy` returns no empty lists
     partitions: ones.map(({ partition, offset }) => ({ partition, fetchOffset: BigInt(offset), partitionMaxBytes })),
   }));
   const response = await client.ask(FetchRequest, FetchResponse, {
@@ -68,7 +68,7 @@ export async function fetchCommitted(
 /** Fetches one partition up to the high watermark, including aborted and open transactions. */
 export async function fetchStored(
   client: KafkaClient,
-  { topic, topicId, partition }: Place,
+  { topic, topicId, partition }: PartitionRef,
   wanted: { readonly offset: number; readonly maxBytes: number; readonly lastFetchedEpoch?: number },
 ): Promise<Fetched> {
   const { offset, maxBytes, lastFetchedEpoch = -1 } = wanted;
@@ -131,7 +131,7 @@ export async function appendCopied(
   return outcomes;
 }
 
-type Sent = Place & { readonly records: Uint8Array | null };
+type Sent = PartitionRef & { readonly records: Uint8Array | null };
 
 /**
  * A leader appends only a prefix of the batches if they would roll many segments.

@@ -8,7 +8,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type CopiedGroup, isSetBack, type OffsetChange } from "./copy-group-offsets.js";
-import type { PartitionCopy } from "./partition-position-tracker.js";
+import type { PartitionCopy } from "./partition-copy.js";
 import type { Needs } from "./size-estimate.js";
 import { type TransactionalIds, transactionalIdsText } from "./source-transactional-ids.js";
 import type { CopiedTopic, TopicPlan } from "./prepare-target-topics.js";
@@ -103,7 +103,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
     ...(unservedSchemas.length === 0 ? [] : ["Kontiki's registry cannot serve all of the schemas"]),
   ];
-  const verdict =
+  const result =
     open.length > 0
       ? `not complete yet, run the command again:\n${open.map((line) => `  ${line}`).join("\n")}`
       : ["the target has all that the source has", ...exceptions].join("; ");
@@ -112,7 +112,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     ...(groups.length === 0 ? [] : [table(["GROUP", "OFFSETS", "STATE"], groupRows)]),
     ...rewindText(rewind, "rewound"),
     ...transactionalIdsText(outcome.transactionalIds),
-    `copied ${counted(records, "record")} in ${(spentMs / 1_000).toFixed(1)} s; ${verdict}`,
+    `copied ${counted(records, "record")} in ${(spentMs / 1_000).toFixed(1)} s; ${result}`,
   ];
   return {
     text: parts.join("\n\n"),
@@ -199,7 +199,7 @@ export function planResult(
     one.behind === null ? { figure: "?" } : figure(one.behind),
     { figure: one.bytes === null ? "?" : sizeText(one.bytes) },
   ]);
-  const verdict = {
+  const result = {
     enough: "the target has enough disk space",
     unknown: "the target's free disk space is unknown",
     short: "the copy would fail the disk space check",
@@ -210,7 +210,7 @@ export function planResult(
       table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows),
       ...rewindText(rewind, "would be rewound"),
       ...transactionalIdsText(transactionalIds),
-      `nothing was changed; ${verdict}`,
+      `nothing was changed; ${result}`,
     ].join("\n\n"),
     data: { dryRun: true, topics, rewind, room: diskSpace.is, why, transactionalIds },
     exitCode: diskSpace.is === "short" ? 1 : 0,

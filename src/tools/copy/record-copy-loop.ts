@@ -14,10 +14,10 @@ import type { Clock } from "../../platform/world/clock.js";
 import { rejectionIn, UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { RetryNotes } from "../common/retry-message-limiter.js";
+import { RetryNotes } from "../common/retry-notes.js";
 import { pieceOf, type Piece, skip } from "./convert-fetched-batches.js";
 import { emptyTailEnd, noRecordsText } from "./detect-empty-log-tail.js";
-import type { PartitionCopy, Sides } from "./partition-position-tracker.js";
+import type { PartitionCopy, Sides } from "./partition-copy.js";
 import {
   appendCopied,
   fetchCommitted,
@@ -28,7 +28,7 @@ import {
 } from "./fetch-and-append-requests.js";
 import { DiskSpaceGate, Stopped } from "./disk-space-gate.js";
 import type { TrackedTopics } from "./tracked-topics.js";
-import { SizeLimits } from "./message-size-limit.js";
+import { SizeLimits } from "./size-limits.js";
 
 const RETRY_MS = 200;
 const FETCH_WAIT_MS = 250;
@@ -50,7 +50,7 @@ export interface RecordsOptions {
 
 type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
 
-export class RecordsCopy {
+export class RecordCopyLoop {
   readonly #clock: Clock;
   readonly #gate: DiskSpaceGate;
   readonly #limits: SizeLimits;
@@ -141,11 +141,11 @@ export class RecordsCopy {
       waiting.add(one);
       this.#fail([], rejection);
     }
-    const lanes = groupBy(
+    const byLeader = groupBy(
       this.partitions.filter((one) => !waiting.has(one)),
       (one) => source.leaderOf(one),
     );
-    await Promise.all([...lanes].map(([leader, ones]) => this.#lane(leader, ones, isOpen)));
+    await Promise.all([...byLeader].map(([leader, ones]) => this.#copyFromLeader(leader, ones, isOpen)));
     if (this.partitions.length === 0) await this.#clock.sleep(RETRY_MS);
   }
 
@@ -158,7 +158,11 @@ export class RecordsCopy {
   /**
    * Copies from one source broker. Fetches at least once, so that one partition's persistent error blocks no others.
    */
-  async #lane(leader: number, all: readonly PartitionCopy[], isOpen: (one: PartitionCopy) => boolean): Promise<void> {
+  async #copyFromLeader(
+    leader: number,
+    all: readonly PartitionCopy[],
+    isOpen: (one: PartitionCopy) => boolean,
+  ): Promise<void> {
     const { follow, isStopped } = this.options;
     const next = new Map(all.filter((one) => one.isLocated && isOpen(one)).map((one) => [one, one.end]));
     let appending: Promise<unknown> = Promise.resolve();
@@ -225,14 +229,14 @@ export class RecordsCopy {
     return [{ one, piece: skip({ from, to }, one.of.origin) }];
   }
 
-  async #append(leader: number, all: readonly Sent[], lane: number): Promise<void> {
+  async #append(leader: number, all: readonly Sent[], connectionIndex: number): Promise<void> {
     const admitted: (Sent & { readonly done: () => void })[] = [];
     for (const { one, piece } of all) {
       const done = await this.#attempt([one], () => this.#gate.admit(one, piece.batches.length));
       if (done instanceof NoDiskSpace) this.#hold({ one, piece }, done);
       else if (done !== null) admitted.push({ one, piece, done });
     }
-    if (admitted.length > 0) await this.#send(leader, admitted, lane);
+    if (admitted.length > 0) await this.#send(leader, admitted, connectionIndex);
     for (const { done } of admitted) done();
   }
 
@@ -241,13 +245,13 @@ export class RecordsCopy {
     this.#fail([one], rejection);
   }
 
-  async #send(leader: number, sent: readonly Sent[], lane: number): Promise<void> {
+  async #send(leader: number, sent: readonly Sent[], connectionIndex: number): Promise<void> {
     for (const { one, piece } of sent)
       one.unconfirmed = { end: piece.end, records: piece.records, bytes: piece.batches.length };
     const items = sent.map(({ one, piece }) => ({ ...one.inTarget, records: piece.batches }));
     const outcomes = await this.#attempt(
       sent.map(({ one }) => one),
-      () => this.sides.target.atBroker(leader, (client) => appendCopied(client, items), lane),
+      () => this.sides.target.atBroker(leader, (client) => appendCopied(client, items), connectionIndex),
     );
     for (const [i, { one, piece }] of sent.entries()) {
       const outcome = outcomes?.[i];

@@ -1,6 +1,6 @@
 /** Estimates how many bytes remain to be copied, and whether they fit on the target's disks. */
 import { positionOf, positions } from "../backup/partition-offsets.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { Incoming, DiskSpaceResult } from "../disks/copy-restore-space-check.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -45,8 +45,8 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
   const all = topics.flatMap((of) =>
     Array.from({ length: of.partitions }, (_, partition) => ({ of, topic: of.name, partition })),
   );
-  const atLeaders = <T>(side: ClusterClient, ones: readonly TopicPartition[], look: () => Promise<T>) =>
-    side.anyBroker(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), TIMEOUT_MS);
+  const atLeaders = <T>(side: ClusterClient, ones: readonly TopicPartition[], read: () => Promise<T>) =>
+    side.anyBroker(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(read), TIMEOUT_MS);
   const existing = all.filter(({ of }) => of.settings === null);
   const targetEnds = await atLeaders(target, existing, () => positions(target, existing, "end"));
   return atLeaders(source, all, async () => {

@@ -1,6 +1,6 @@
 /** A partition that copied or restored batches are appended to. Requests are not retried. */
 import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isCopied, skip, SPAN_MAX } from "./convert-fetched-batches.js";
@@ -10,7 +10,7 @@ import {
   fetchError,
   type Extent,
   NoDiskSpace,
-  type Place,
+  type PartitionRef,
 } from "./fetch-and-append-requests.js";
 import type { DiskSpaceGate } from "./disk-space-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -20,7 +20,7 @@ import { deleteRecords } from "../../client/admin/topics.js";
 
 /** Limits the offsets that one append skips, because every `SPAN_MAX` offsets roll a segment in the target. */
 const SKIP_MAX = 16 * SPAN_MAX;
-const LOOK_BYTES = 64 * 1024;
+const PROBE_BYTES = 64 * 1024;
 const DELETE_MS = 10_000;
 
 export class TargetLog {
@@ -32,16 +32,16 @@ export class TargetLog {
    */
   constructor(
     readonly side: ClusterClient,
-    readonly place: Place,
+    readonly partitionRef: PartitionRef,
     readonly origin: number,
-    readonly lane = 0,
+    readonly connectionIndex = 0,
     readonly gate: DiskSpaceGate | null = null,
   ) {
-    this.key = partitionKey(place);
+    this.key = partitionKey(partitionRef);
   }
 
   #atLeader<T>(command: (leader: KafkaClient) => Promise<T>): Promise<T> {
-    return this.side.atLeader(this.place, command, this.lane);
+    return this.side.atLeader(this.partitionRef, command, this.connectionIndex);
   }
 
   /** Whether a batch with this log's origin mark ends at `offset`. */
@@ -58,29 +58,30 @@ export class TargetLog {
 
   /** @param records null only queries the log's offsets */
   async append(records: Uint8Array | null): Promise<Extent> {
-    const { gate, place } = this;
+    const { gate, partitionRef } = this;
     const send = () =>
       this.#atLeader(async (leader) => {
-        const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...place, records }]);
+        const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...partitionRef, records }]);
         if (outcome instanceof NoDiskSpace) gate?.announce(outcome);
         if (outcome instanceof UserError) throw outcome;
         return outcome;
       });
     gate?.throwIfStopped();
-    return gate === null || records === null ? send() : gate.pass(place, records.length, send);
+    return gate === null || records === null ? send() : gate.pass(partitionRef, records.length, send);
   }
 
   /** Fetches batch headers from `offset`. Returns none inside an open transaction, which a copy never writes. */
   #headers(offset: number): Promise<readonly BatchHeader[]> {
     return this.#atLeader(async (leader) => {
-      const limits = { maxWaitMs: 0, maxBytes: LOOK_BYTES };
-      const fetched = (await fetchCommitted(leader, [{ ...this.place, offset }], limits)).get(this.key);
-      const error = fetched === undefined ? null : fetchError(leader, this.place, fetched);
+      const limits = { maxWaitMs: 0, maxBytes: PROBE_BYTES };
+      const fetched = (await fetchCommitted(leader, [{ ...this.partitionRef, offset }], limits)).get(this.key);
+      const error = fetched === undefined ? null : fetchError(leader, this.partitionRef, fetched);
       if (error !== null) throw error;
       if (fetched === undefined || fetched.highWatermark <= offset)
         throw new Retriable(`${this.key} does not serve offset ${offset} yet`);
       const bytes = fetched.records ?? new Uint8Array(0);
-      if (bytes.length === 0 && (await isRemote(leader, this.place, offset))) throw notDownloaded(this.place, offset);
+      if (bytes.length === 0 && (await isRemote(leader, this.partitionRef, offset)))
+        throw notDownloaded(this.partitionRef, offset);
       return splitBatches(bytes).spans.map(({ position }) => readBatchHeader(bytes, position));
     });
   }
@@ -107,10 +108,10 @@ export class TargetLog {
    */
   raiseStart(to: number, warn: (text: string) => void): Promise<void> {
     return this.#atLeader(async (leader) => {
-      const [{ error }] = await deleteRecords(leader, [{ ...this.place, offset: to }], { timeoutMs: DELETE_MS });
+      const [{ error }] = await deleteRecords(leader, [{ ...this.partitionRef, offset: to }], { timeoutMs: DELETE_MS });
       if (error === "NONE" || error === "POLICY_VIOLATION") return; // POLICY_VIOLATION means cleanup.policy=compact
       if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the log start offset of ${this.key}`, { error });
-      const advice = grantAdvice(permissionOn(leader, { topic: this.place.topic }, "delete"));
+      const advice = grantAdvice(permissionOn(leader, { topic: this.partitionRef.topic }, "delete"));
       warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);
     });
   }

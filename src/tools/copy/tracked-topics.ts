@@ -8,7 +8,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { addPartitions } from "./create-topic.js";
-import { PartitionCopy, type Sides } from "./partition-position-tracker.js";
+import { PartitionCopy, type Sides } from "./partition-copy.js";
 import type { TopicSelection } from "./topic-selection.js";
 import {
   type Chosen,
@@ -20,14 +20,14 @@ import {
 } from "./prepare-target-topics.js";
 
 /** A broker with stale metadata may not know a topic yet, so a topic counts as deleted only after this many polls. */
-const GONE_AFTER_LOOKS = 3;
+const GONE_AFTER_CHECKS = 3;
 
 export interface TrackingOptions {
   readonly selection: TopicSelection;
   readonly follow: boolean;
   readonly replicas: number | null;
   /** The minimum interval between listings of the source's topics. */
-  readonly lookEveryMs: number;
+  readonly checkIntervalMs: number;
   readonly isStopped: () => boolean;
 }
 
@@ -35,7 +35,7 @@ export class TrackedTopics {
   readonly #byTopic = new Map<CopiedTopic, readonly PartitionCopy[]>();
   /** The warnings already printed for each skipped topic. */
   readonly #said = new Map<string, Set<string>>();
-  #lookedMs: number;
+  #checkedMs: number;
   /** When each cluster first reported a topic as missing, if the topic is still missing. */
   readonly #absentMs = new Map<ClusterClient, number>();
 
@@ -45,7 +45,7 @@ export class TrackedTopics {
     readonly options: TrackingOptions,
   ) {
     for (const topic of topics) this.#byTopic.set(topic, partitionsOf(topic, 0, topic.partitions));
-    this.#lookedMs = sides.source.clock.nowMs();
+    this.#checkedMs = sides.source.clock.nowMs();
   }
 
   get topics(): readonly CopiedTopic[] {
@@ -91,15 +91,15 @@ export class TrackedTopics {
    * @throws UserError, Retriable
    */
   async grow(): Promise<readonly PartitionCopy[]> {
-    const { follow, lookEveryMs, isStopped } = this.options;
+    const { follow, checkIntervalMs, isStopped } = this.options;
     if (!follow) return [];
     const before = new Set(this.partitions);
     const { clock } = this.sides.source;
     // Adding partitions is irreversible, so the target's existing partitions must first be verified as copies.
     for (const topic of this.outgrown) if (this.#of(topic).every(({ from }) => from !== null)) await this.#widen(topic);
-    if (!isStopped() && clock.nowMs() - this.#lookedMs >= lookEveryMs) {
+    if (!isStopped() && clock.nowMs() - this.#checkedMs >= checkIntervalMs) {
       for (const topic of await this.newTopics(0)) if (!isStopped()) await this.#adopt(topic);
-      this.#lookedMs = clock.nowMs();
+      this.#checkedMs = clock.nowMs();
     }
     return this.partitions.filter((one) => !before.has(one));
   }
@@ -112,7 +112,7 @@ export class TrackedTopics {
       if (!isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
       const firstMs = this.#absentMs.get(side) ?? side.clock.nowMs();
       this.#absentMs.set(side, firstMs);
-      if (side.clock.nowMs() - firstMs < GONE_AFTER_LOOKS * this.options.lookEveryMs) throw error;
+      if (side.clock.nowMs() - firstMs < GONE_AFTER_CHECKS * this.options.checkIntervalMs) throw error;
       const gone = (await side.lookUp(names, 0)).find(
         ({ errorCode }) => errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION",
       );

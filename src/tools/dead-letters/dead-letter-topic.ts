@@ -5,12 +5,12 @@
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { ownSettings } from "../groups/settings.js";
 import { type Letter, letterOf } from "./parse-dead-letter.js";
 import { PartitionClient } from "./partition-client.js";
-import { type Position, Progress } from "./redrive-checkpoint.js";
+import { type Position, RedriveCheckpoint } from "./redrive-checkpoint.js";
 
 const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
 const NO_PROGRESS: Position = { offset: 0, sentEnd: 0, ends: new Map(), topics: new Map() };
@@ -31,7 +31,7 @@ export interface DeadLetterTopic {
   /** Whether more dead letters may exist beyond the requested end offsets. */
   readonly hasLater: boolean;
   readonly logs: PartitionClient;
-  readonly progress: Progress;
+  readonly progress: RedriveCheckpoint;
 }
 
 interface BoxChoice {
@@ -57,7 +57,7 @@ export async function withDeadLetterTopic<T>(
       throw new UserError(
         `the dead-letter topic ${topic} of group ${group} does not exist; create it with "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true"`,
       );
-    const progress = new Progress(cluster, group, topic);
+    const progress = new RedriveCheckpoint(cluster, group, topic);
     const positions = await progress.load();
     const ranges: LetterRange[] = [];
     let hasLater = false;

@@ -5,7 +5,7 @@
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { SCHEMA_LIMITS } from "../../protocol/schemas/schema-format-interface.js";
-import { parseJson, printJson } from "../../protocol/schemas/lossless-json.js";
+import { parseJson, printJson } from "../../protocol/schemas/parse-json.js";
 import type { textOrBase64 } from "../records/consume.js";
 import { decodedJson, schemasOf, withField } from "../schemas/format-decoded-records.js";
 import { type Decoded, RecordDecoder } from "../schemas/record-decoder.js";

@@ -13,7 +13,7 @@ import {
 } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/command-result.js";
 import { lookUpGroup } from "../groups/read-group-state.js";
 import { givenUpText, sumGivenUp } from "../groups/share-discarded-record-totals.js";

@@ -2,7 +2,7 @@
 import { counted, thousands } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { commandOn } from "../common/suggested-commands.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { timeText } from "../../platform/format/times.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";

@@ -1,14 +1,14 @@
 /** Fetches from and produces to partition leaders, retrying across leader changes. */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
-import type { NewRecord } from "../../protocol/records/batch-builder.js";
+import type { NewRecord } from "../../protocol/records/build-batch.js";
 import { readRecords, type RecordView } from "../../protocol/records/record-reader.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { listTopicOffsets, logEndAt } from "../../client/admin/list-offsets.js";
 import { initProducerId, type ProducerId, producerStateOf } from "../../client/admin/producers.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -89,8 +89,8 @@ export class PartitionClient {
    */
   read(where: TopicPartition, from: number): Promise<Stretch> {
     return this.#atLeader(where, async (leader) => {
-      const place = { ...where, topicId: this.cluster.topicId(where.topic) };
-      const fetched = await fetchStored(leader, place, { offset: from, maxBytes: READ_BYTES });
+      const partitionRef = { ...where, topicId: this.cluster.topicId(where.topic) };
+      const fetched = await fetchStored(leader, partitionRef, { offset: from, maxBytes: READ_BYTES });
       const { errorCode } = fetched;
       if (errorName(errorCode) === "OFFSET_OUT_OF_RANGE") {
         const start = await offsetAt(leader, where, "earliest");

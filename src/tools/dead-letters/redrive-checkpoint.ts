@@ -8,7 +8,7 @@ import { fetchOffsets } from "../../client/admin/committed-offsets.js";
 import { GroupLock } from "../../client/admin/group-lock.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { TargetTopic } from "./partition-client.js";
 
 /** The state of a target partition before records were appended to it. */
@@ -39,7 +39,7 @@ export const progressGroup = (group: string): string => `kontiki-redrive.${group
 
 const anotherRun = () => new UserError("another redrive of this group is running, so this redrive has stopped");
 
-export class Progress {
+export class RedriveCheckpoint {
   readonly lock: GroupLock;
   readonly #group: string;
   #run = "";

@@ -7,14 +7,14 @@ import { someNames } from "../../platform/format/lists.js";
 import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import type { Ask, ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";
 import { dismiss } from "./dismiss.js";
 import { withDeadLetterTopic } from "./dead-letter-topic.js";
-import { Originals } from "./find-original-records.js";
+import { OriginalRecords } from "./original-records.js";
 import { type Choice, planRedrive } from "./plan-redrive.js";
 import { Republisher, Tally } from "./republish.js";
 
@@ -66,7 +66,7 @@ export async function redrive(
     const run = {
       box,
       plan,
-      originals: new Originals(box.logs),
+      originals: new OriginalRecords(box.logs),
       tally,
       targets: written,
       passed,

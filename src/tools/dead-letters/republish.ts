@@ -11,7 +11,7 @@ import { InterruptedAppend } from "./interrupted-append.js";
 import type { Line, Rejected, TargetTopic } from "./partition-client.js";
 import { headerText, type Letter } from "./parse-dead-letter.js";
 import { type DeadLetterTopic, type LetterRange, lettersIn } from "./dead-letter-topic.js";
-import type { Original, Originals } from "./find-original-records.js";
+import type { Original, OriginalRecords } from "./original-records.js";
 import type { Plan } from "./plan-redrive.js";
 import { END_MAX_CHARS, type TargetEnd, TOPIC_MAX_CHARS } from "./redrive-checkpoint.js";
 
@@ -50,7 +50,7 @@ export class Tally {
 export interface Run {
   readonly box: DeadLetterTopic;
   readonly plan: Plan;
-  readonly originals: Originals;
+  readonly originals: OriginalRecords;
   readonly tally: Tally;
   /** The topics to which records are republished. */
   readonly targets: Set<string>;

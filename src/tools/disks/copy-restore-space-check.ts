@@ -43,7 +43,7 @@ export interface TargetDisk {
 }
 
 /** The target cluster's disks, or in `unknown` the reason why they could not be read. */
-export type Survey = { readonly disks: readonly TargetDisk[] } | { readonly unknown: string };
+export type DiskInventory = { readonly disks: readonly TargetDisk[] } | { readonly unknown: string };
 
 export interface Incoming extends TopicPartition {
   /** The bytes that remain to be written to each replica. */
@@ -93,16 +93,16 @@ export function usableBytesOf({ freeBytes, reserveBytes, uploadedBytes = 0, atRi
  * @param replaced topics that are deleted first, which frees their disk space
  */
 export function checkDiskSpace(
-  survey: Survey,
+  inventory: DiskInventory,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
   aim = unchangedCommand,
 ): DiskSpaceResult {
   const wanted = incoming.filter((one) => one.bytes > 0 && one.isUploaded !== true);
   if (wanted.length === 0) return { is: "enough" };
-  if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
-  const disks = survey.disks.map((disk) => without(withoutUploaded(disk), new Set(replaced)));
-  const placed = new Set(disks.flatMap(({ replicas }) => [...replicas.keys()]));
+  if ("unknown" in inventory) return { is: "unknown", text: `free disk space was not checked: ${inventory.unknown}` };
+  const disks = inventory.disks.map((disk) => without(withoutUploaded(disk), new Set(replaced)));
+  const existing = new Set(disks.flatMap(({ replicas }) => [...replicas.keys()]));
   const byKey = new Map(wanted.map((one) => [partitionKey(one), one]));
   const left: TargetDisk[] = [];
   for (const found of disks) {
@@ -111,7 +111,7 @@ export function checkDiskSpace(
     if (bytes > 0 && bytes > usableBytesOf(disk)) return { is: "short", text: shortText(disk, bytes, aim) };
     if (!disk.isCordoned) left.push({ ...disk, freeBytes: disk.freeBytes - bytes });
   }
-  const unplaced = wanted.filter((one) => !placed.has(partitionKey(one)));
+  const unplaced = wanted.filter((one) => !existing.has(partitionKey(one)));
   return unplaced.length === 0 ? { is: "enough" } : checkSpaceForUnplaced(left, unplaced, aim);
 }
 

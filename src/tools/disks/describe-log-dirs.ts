@@ -2,7 +2,7 @@
 import { describeLogDirs, isStray, type ReplicaLog } from "../../client/admin/log-dirs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type DeletedEarly, deletedEarlyIn } from "../cluster/disk-pressure-deletions.js";

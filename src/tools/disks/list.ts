@@ -1,7 +1,7 @@
 /** `kontiki disks list`: lists the log directories of all brokers, and the replicas that are moving between them. */
 import { table } from "../../platform/base/terminal-table.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { deletedEarlyNotesFor } from "../cluster/disk-pressure-deletions.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";

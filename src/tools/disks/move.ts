@@ -12,16 +12,16 @@ import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";
 import { type BrokerDisk, bytesOf, diskNamed, disksOf } from "./describe-log-dirs.js";
-import { CopyProgress } from "./replica-copy-progress.js";
+import { CopyProgress } from "./copy-progress.js";
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const REMOVED = "another command has deleted the topic, or moved some of its replicas to other brokers";
 
 export interface DiskMoveOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
@@ -180,7 +180,7 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
   const progress = new CopyProgress(cluster.clock, options);
   const silent = new Set<number>();
   const total = moves.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  for (let failedBefore = false; ; await cluster.clock.sleep(LOOK_MS)) {
+  for (let failedBefore = false; ; await cluster.clock.sleep(POLL_MS)) {
     if (silent.size > 0) await cluster.lookUp([]);
     const held = await partitionsByBroker(cluster, moves[0]?.topic ?? "");
     const states = await concurrentFlatMap(moves, async (move) => {

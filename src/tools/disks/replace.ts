@@ -9,16 +9,16 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
 import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { logDirectories } from "../reassign/cluster-state.js";
 import { diskNamed, disksOf } from "./describe-log-dirs.js";
-import { CopyProgress } from "./replica-copy-progress.js";
+import { CopyProgress } from "./copy-progress.js";
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 export interface ReplaceOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
   readonly broker: number;
@@ -75,7 +75,7 @@ async function waitUntilInSync(
   const { broker, directory } = options;
   const ours = new Set(replicas.map(partitionKey));
   const progress = new CopyProgress(cluster.clock, options);
-  for (; ; await cluster.clock.sleep(LOOK_MS)) {
+  for (; ; await cluster.clock.sleep(POLL_MS)) {
     await cluster.lookUp([]); // a re-registering broker is briefly missing from the metadata
     const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker));
     const disk = disks?.find((one) => one.folder === directory);

@@ -7,7 +7,7 @@ import { ZOOKEEPER } from "../../platform/base/stable-error-message-phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, rejectionIn, Retriable } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { waitForElection } from "../voters/await-quorum-leader.js";
 import type { BrokerFacts, ExplainOptions } from "./diagnosis-input-types.js";

@@ -13,7 +13,7 @@ import { describeHeld, describeShareGroupOffsets, type ShareOffset } from "../..
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -45,36 +45,36 @@ export interface GroupOptions {
 }
 
 /** @throws UnknownGroup, or UserError if the user may not describe the group */
-export async function groupFacts(survey: ClusterProbe, group: string, options: GroupOptions): Promise<GroupFacts> {
-  const asked = retryFor(survey.first.reach.clock, RETRY, () => fromCoordinator(survey, group)).catch(
+export async function groupFacts(probe: ClusterProbe, group: string, options: GroupOptions): Promise<GroupFacts> {
+  const asked = retryFor(probe.first.reach.clock, RETRY, () => fromCoordinator(probe, group)).catch(
     (error: unknown) => {
       if (error instanceof Retriable) return error;
       throw error;
     },
   );
-  const [found] = await Promise.all([asked, survey.noQuorum()]);
-  if (found instanceof Retriable) return withoutCoordinator(survey, group, found.message);
+  const [found] = await Promise.all([asked, probe.noQuorum()]);
+  if (found instanceof Retriable) return withoutCoordinator(probe, group, found.message);
   const { membership, positions, history } = found;
   const owners = ownersOf(membership);
   const keys = new Set([...positions.keys(), ...owners.keys()]);
   if (keys.size === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${group} does not exist`);
-  if (history === null && survey.metadataBroker.state !== null)
-    survey.unknown.add("the coordinator does not report rebalances, heartbeats or commits: it may run an older build");
+  if (history === null && probe.metadataBroker.state !== null)
+    probe.unknown.add("the coordinator does not report rebalances, heartbeats or commits: it may run an older build");
 
-  const metadata = await survey.ask("metadata", async (broker) => {
+  const metadata = await probe.ask("metadata", async (broker) => {
     // Member assignments can include topics that this user may not describe.
     const [stored, all] = [topicsOf(positions.keys()), topicsOf(keys)];
     const visible = all.size === stored.size ? [...all] : (await visibleTopics(broker)).filter((name) => all.has(name));
     return describeMetadata(broker, visible, "with-rights");
   });
-  const located = await locate(survey, metadata, (place) => keys.has(partitionKey(place)));
+  const located = await locate(probe, metadata, (partition) => keys.has(partitionKey(partition)));
   const inLog = (one: LocatedPartition) => ({
     ...{ topic: one.topic, partition: one.partition },
     ...progress(positions.get(partitionKey(one))?.offset ?? null, one.offsets, membership.type),
   });
   const consumed = membership.type === "share" ? [] : located.map(inLog);
-  const lagOf = await survey.ask("metadata", (broker) =>
-    lagWithoutMarkers(broker, consumed, (id, requests) => survey.at(id, requests)),
+  const lagOf = await probe.ask("metadata", (broker) =>
+    lagWithoutMarkers(broker, consumed, (id, requests) => probe.at(id, requests)),
   );
   const progressOf = (one: LocatedPartition) => {
     const { offset = null, lag = null } = positions.get(partitionKey(one)) ?? {};
@@ -90,7 +90,7 @@ export async function groupFacts(survey: ClusterProbe, group: string, options: G
   };
   const troubled = located.filter((one) => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
   if (troubled.length > INSPECTED_MAX && options.withTimeline)
-    survey.unknown.add(
+    probe.unknown.add(
       `of ${counted(troubled.length, "partition")} that lag, only the worst ${INSPECTED_MAX} were inspected`,
     );
 
@@ -99,17 +99,17 @@ export async function groupFacts(survey: ClusterProbe, group: string, options: G
     .slice(0, EVENT_TOPICS_MAX)
     .map((topic) => ({ topic }));
   const hasRates = history?.members.some(({ recordsPerSecond }) => recordsPerSecond !== null) === true;
-  const nowMs = history?.nowMs ?? survey.first.reach.clock.wallMs();
+  const nowMs = history?.nowMs ?? probe.first.reach.clock.wallMs();
   const joinedMs = history?.members.reduce((first, { sinceMs }) => Math.min(first, sinceMs), nowMs) ?? null;
   const [inspected, read] = await Promise.all([
-    inspect(survey, { metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
+    inspect(probe, { metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
     concurrentFlatMap(
       groupBy(troubled.slice(0, TIMED_MAX), (one) => one.leader),
       async ([leader, led]) => {
         const shared = membership.type === "share" ? group : null;
         const assumed = led.filter((one) => isAssumed(progressOf(one)));
         return (
-          (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, shared, hasRates, assumed, joinedMs }))) ?? []
+          (await probe.at(leader, (at) => fromLeader(at, led, { nowMs, shared, hasRates, assumed, joinedMs }))) ?? []
         );
       },
     ),
@@ -133,15 +133,15 @@ export async function groupFacts(survey: ClusterProbe, group: string, options: G
       }),
     };
   });
-  for (const note of assumptionNotes(readings)) survey.unknown.add(note);
+  for (const note of assumptionNotes(readings)) probe.unknown.add(note);
   return { group, cluster: { ...inspected.cluster, nowMs }, membership, noCoordinator: null, history, readings };
 }
 
 const topicsOf = (keys: Iterable<string>) => new Set(Array.from(keys, (key) => partitionOf(key).topic));
 
-async function fromCoordinator(survey: ClusterProbe, group: string) {
-  const { nodeId } = await survey.ask("metadata", (broker) => coordinatorOf(broker, group));
-  return survey.ask(nodeId, async (at) => {
+async function fromCoordinator(probe: ClusterProbe, group: string) {
+  const { nodeId } = await probe.ask("metadata", (broker) => coordinatorOf(broker, group));
+  return probe.ask(nodeId, async (at) => {
     const membership = await describeGroup(at, group);
     const offsets: readonly (Pick<ShareOffset, "topic" | "partition" | "offset"> & Partial<ShareOffset>)[] =
       membership.type === "share"
@@ -170,13 +170,13 @@ function distinctNames(members: readonly GroupMember[]): (memberId: string, name
   return (memberId, name) => ((alike.get(name)?.length ?? 0) > 1 ? `${name} (…${memberId.slice(-6)})` : name);
 }
 
-async function withoutCoordinator(survey: ClusterProbe, group: string, why: string): Promise<GroupFacts> {
-  const names = survey.maySeeCluster ? [OFFSETS_TOPIC] : [];
-  const metadata = await survey.ask("metadata", (broker) => describeMetadata(broker, names, "with-rights"));
+async function withoutCoordinator(probe: ClusterProbe, group: string, why: string): Promise<GroupFacts> {
+  const names = probe.maySeeCluster ? [OFFSETS_TOPIC] : [];
+  const metadata = await probe.ask("metadata", (broker) => describeMetadata(broker, names, "with-rights"));
   const count = metadata.topics[0]?.partitions.length ?? 0;
-  const partitions = await locate(survey, metadata, (one) => one.partition === coordinatorPartition(group, count));
+  const partitions = await locate(probe, metadata, (one) => one.partition === coordinatorPartition(group, count));
   const events = partitions.map(({ topic, partition }): EventFilter => ({ topic, partition }));
-  const { cluster, partitions: inspected } = await inspect(survey, { metadata, partitions, events });
+  const { cluster, partitions: inspected } = await inspect(probe, { metadata, partitions, events });
   const partition = inspected[0] ?? null;
   return { group, cluster, membership: null, noCoordinator: { why, partition }, history: null, readings: [] };
 }

@@ -26,11 +26,11 @@ import type { ClusterProbe } from "./cluster-probe.js";
 
 /** Returns the partitions that match `isWanted`, with their offsets. */
 export async function locate(
-  survey: ClusterProbe,
+  probe: ClusterProbe,
   { topics }: Metadata,
-  isWanted: (place: TopicPartition) => boolean,
+  isWanted: (partition: TopicPartition) => boolean,
 ): Promise<readonly LocatedPartition[]> {
-  const placed = topics.flatMap(({ isInternal, rights, partitions }) =>
+  const located = topics.flatMap(({ isInternal, rights, partitions }) =>
     partitions.filter(isWanted).map(({ topic, partition, leader, isr, replicas, offline }) => ({
       topic,
       partition,
@@ -44,9 +44,9 @@ export async function locate(
   );
   const details = { elr: [], adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
   return concurrentFlatMap(
-    groupBy(placed, (one) => one.leader),
+    groupBy(located, (one) => one.leader),
     async ([leader, led]) => {
-      const found = await survey.at(leader, (client) =>
+      const found = await probe.at(leader, (client) =>
         Promise.all([
           listKnownOffsets(client, led, "earliest"),
           // Request the end before the last stable offset, so that a gap between them can only be an open transaction.
@@ -72,32 +72,32 @@ export interface Inspection {
 
 /** @returns the partitions with all their facts */
 export async function inspect(
-  survey: ClusterProbe,
+  probe: ClusterProbe,
   { metadata, partitions, events: filters }: Inspection,
 ): Promise<{ readonly cluster: ClusterFacts; readonly partitions: readonly LocatedPartition[] }> {
-  const states = Array.from(survey.probes, ([id, { state }]) => [id, state] as const);
+  const states = Array.from(probe.probes, ([id, { state }]) => [id, state] as const);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const [noQuorum, views, directories, settings, adding, elr, transactions, replication, tiers] = await Promise.all([
-    survey.noQuorum(),
-    eventsOf(survey, filters),
-    directoriesOf(survey, partitions),
-    minIsrOf(survey, partitions),
-    addedReplicas(survey, partitions),
-    eligibleReplicas(survey, partitions),
-    holdingTransactions(survey, partitions),
-    readReplication(states, (id) => survey.at(id, describeReplication)),
-    readTiers(states, (id) => survey.at(id, (broker) => describeTier(broker, topics))),
+    probe.noQuorum(),
+    eventsOf(probe, filters),
+    directoriesOf(probe, partitions),
+    minIsrOf(probe, partitions),
+    addedReplicas(probe, partitions),
+    eligibleReplicas(probe, partitions),
+    holdingTransactions(probe, partitions),
+    readReplication(states, (id) => probe.at(id, describeReplication)),
+    readTiers(states, (id) => probe.at(id, (broker) => describeTier(broker, topics))),
   ]);
-  for (const line of unansweredLines(tiers)) survey.unknown.add(line);
+  for (const line of unansweredLines(tiers)) probe.unknown.add(line);
   for (const id of replication.unanswered)
-    survey.unknown.add(`broker ${id} did not report whether its partitions are stalled`);
+    probe.unknown.add(`broker ${id} did not report whether its partitions are stalled`);
   const [corrupt, troubleOf, disks] = [
     corruptReplicas(directories),
     replicaTroubles(directories),
     diskStatuses(directories),
   ];
   const alive = new Set(metadata.brokers);
-  const brokers = [...survey.probes.values()].map((one): BrokerFacts => ({
+  const brokers = [...probe.probes.values()].map((one): BrokerFacts => ({
     ...one,
     address: addressText(one.address),
     isFenced: !alive.has(one.id),
@@ -107,14 +107,14 @@ export async function inspect(
   const events = views.flatMap((view, i) => view.events.filter((one) => i === 0 || "topics" in one));
   return {
     cluster: {
-      nowMs: views[0]?.nowMs ?? survey.first.reach.clock.wallMs(),
+      nowMs: views[0]?.nowMs ?? probe.first.reach.clock.wallMs(),
       brokers: new Map(brokers.map((one) => [one.id, one])),
       noQuorum,
       replication,
       tiers,
-      isOnZooKeeper: survey.isOnZooKeeper,
+      isOnZooKeeper: probe.isOnZooKeeper,
       events: events.sort((a, b) => a.atMs - b.atMs),
-      ...survey.options,
+      ...probe.options,
     },
     partitions: partitions.map((one) => ({
       ...one,
@@ -133,14 +133,14 @@ export async function inspect(
   };
 }
 
-async function eventsOf(survey: ClusterProbe, filters: readonly EventFilter[]): Promise<readonly EventsView[]> {
-  const { unknown, metadataBroker } = survey;
+async function eventsOf(probe: ClusterProbe, filters: readonly EventFilter[]): Promise<readonly EventsView[]> {
+  const { unknown, metadataBroker } = probe;
   if (metadataBroker.state === null) {
     unknown.add("only client-visible state is shown: events and rebalance causes are recorded only by Kontiki brokers");
     return [];
   }
   const views = await concurrentFlatMap(filters, async (filter) => {
-    const view = await survey.at("metadata", (client) => describeEvents(client, filter));
+    const view = await probe.at("metadata", (client) => describeEvents(client, filter));
     if (view === null) unknown.add(`broker ${metadataBroker.id} does not report events: it may run an older build`);
     return view === null ? [] : [view];
   });
@@ -148,21 +148,21 @@ async function eventsOf(survey: ClusterProbe, filters: readonly EventFilter[]): 
   return views;
 }
 
-async function directoriesOf(survey: ClusterProbe, partitions: readonly LocatedPartition[]): Promise<ClusterDisks> {
+async function directoriesOf(probe: ClusterProbe, partitions: readonly LocatedPartition[]): Promise<ClusterDisks> {
   if (partitions.length === 0) return new Map();
-  if (!survey.maySeeCluster) {
-    survey.unknown.add("disks, corrupt records and node events are not shown without DESCRIBE on the cluster");
+  if (!probe.maySeeCluster) {
+    probe.unknown.add("disks, corrupt records and node events are not shown without DESCRIBE on the cluster");
     return new Map();
   }
   const found = await concurrentFlatMap(new Set(partitions.flatMap((one) => one.replicas)), async (id) => {
-    const response = await survey.at(id, async (broker) => {
+    const response = await probe.at(id, async (broker) => {
       const some = (await describeLogDirs(broker, partitions)).dirs;
       const isFull = diskStatuses(new Map([[id, some]])).some(({ state }) => state === "reserve" || state === "none");
       // If a disk is full, list all replicas to show what is using the space.
       return isFull ? (await describeLogDirs(broker)).dirs : some;
     });
-    if (response === null && survey.probes.get(id)?.reach === "answered")
-      survey.unknown.add(`broker ${id} did not describe its disks`);
+    if (response === null && probe.probes.get(id)?.reach === "answered")
+      probe.unknown.add(`broker ${id} did not describe its disks`);
     return response === null ? [] : [[id, response] as const];
   });
   return new Map(found);
@@ -171,22 +171,22 @@ async function directoriesOf(survey: ClusterProbe, partitions: readonly LocatedP
 const MIN_ISR = "min.insync.replicas";
 const lacksReplicas = ({ isr, replicas }: LocatedPartition): boolean => isr.length < replicas.length;
 
-async function minIsrOf(survey: ClusterProbe, partitions: readonly LocatedPartition[]) {
+async function minIsrOf(probe: ClusterProbe, partitions: readonly LocatedPartition[]) {
   const lacking = partitions.filter(lacksReplicas);
   const allowed = lacking.filter(({ rights }) => isAuthorized(rights, "describe-configs"));
   if (allowed.length < lacking.length)
-    survey.unknown.add("min.insync.replicas cannot be checked without DESCRIBE_CONFIGS on the topic");
+    probe.unknown.add("min.insync.replicas cannot be checked without DESCRIBE_CONFIGS on the topic");
   const names = [...new Set(allowed.map((one) => one.topic))];
-  return names.length === 0 ? null : survey.at("metadata", (broker) => configValues(broker, "topic", names, [MIN_ISR]));
+  return names.length === 0 ? null : probe.at("metadata", (broker) => configValues(broker, "topic", names, [MIN_ISR]));
 }
 
 async function eligibleReplicas(
-  survey: ClusterProbe,
+  probe: ClusterProbe,
   partitions: readonly LocatedPartition[],
 ): Promise<ReadonlyMap<string, readonly number[]>> {
   const leaderless = partitions.filter((one) => one.leader < 0 && lacksReplicas(one));
   if (leaderless.length === 0) return new Map();
-  const found = await survey.at("metadata", (broker) =>
+  const found = await probe.at("metadata", (broker) =>
     concurrentFlatMap(leaderless, async (one) => [
       [partitionKey(one), await eligibleLeaderReplicas(broker, one)] as const,
     ]),
@@ -195,11 +195,11 @@ async function eligibleReplicas(
 }
 
 async function addedReplicas(
-  survey: ClusterProbe,
+  probe: ClusterProbe,
   partitions: readonly LocatedPartition[],
 ): Promise<ReadonlyMap<string, readonly number[]>> {
   const lacking = partitions.filter(lacksReplicas);
-  if (lacking.length === 0 || !survey.maySeeCluster) return new Map();
-  const listed = await survey.at("metadata", (broker) => listPartitionReassignments(broker, lacking));
+  if (lacking.length === 0 || !probe.maySeeCluster) return new Map();
+  const listed = await probe.at("metadata", (broker) => listPartitionReassignments(broker, lacking));
   return new Map(listed?.reassignments.map((move) => [partitionKey(move), move.adding]));
 }

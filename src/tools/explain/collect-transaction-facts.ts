@@ -12,23 +12,23 @@ import type { ClusterProbe } from "./cluster-probe.js";
 
 /** The result is keyed by `partitionKey`. */
 export async function holdingTransactions(
-  survey: ClusterProbe,
+  probe: ClusterProbe,
   partitions: readonly LocatedPartition[],
 ): Promise<ReadonlyMap<string, TransactionFacts>> {
   const held = partitions.filter(({ offsets }) => offsets !== null && offsets.stable < offsets.end);
   const readable = held.filter(({ rights }) => isAuthorized(rights, "read"));
   if (readable.length < held.length)
-    survey.unknown.add("the producer of the open transaction is not shown without READ on the topic");
+    probe.unknown.add("the producer of the open transaction is not shown without READ on the topic");
   const open = await concurrentFlatMap(
     groupBy(readable, (one) => one.leader),
-    async ([leader, led]) => (await survey.at(leader, (at) => openTransactions(new Map([[leader, at]]), led))) ?? [],
+    async ([leader, led]) => (await probe.at(leader, (at) => openTransactions(new Map([[leader, at]]), led))) ?? [],
   );
   const oldest = [...groupBy(open, partitionKey).values()].flatMap((some) => some.slice(0, 1));
   if (oldest.length === 0) return new Map();
 
   const producerId = [...new Set(oldest.map((one) => one.producerId))];
-  const coordinated = await concurrentFlatMap(survey.probes.keys(), async (id) => {
-    const found = await survey.at(id, async (at) => {
+  const coordinated = await concurrentFlatMap(probe.probes.keys(), async (id) => {
+    const found = await probe.at(id, async (at) => {
       const { transactions } = await listTransactions(at, id, { producerId });
       return describeTransactions(new Map([[id, at]]), transactions.filter(isOpen));
     });
@@ -39,7 +39,7 @@ export async function holdingTransactions(
       (of) => of.producerId === one.producerId && of.partitions.some((at) => partitionKey(at) === partitionKey(one)),
     );
   const hanging = await hangingAmong(
-    survey,
+    probe,
     oldest.filter((one) => knownOf(one) === undefined),
   );
   return new Map(
@@ -61,9 +61,9 @@ export async function holdingTransactions(
  * Detects hanging transactions. This requires all brokers to respond and an administrator's permissions, because
  * coordinators omit transactions that the user may not describe.
  */
-async function hangingAmong(survey: ClusterProbe, suspects: readonly OpenTransaction[]): Promise<ReadonlySet<string>> {
-  if (suspects.length === 0 || !survey.isWhole || !(await survey.first.may("alter"))) return new Set();
-  const found = await survey.at("metadata", (broker) =>
+async function hangingAmong(probe: ClusterProbe, suspects: readonly OpenTransaction[]): Promise<ReadonlySet<string>> {
+  if (suspects.length === 0 || !probe.isWhole || !(await probe.first.may("alter"))) return new Set();
+  const found = await probe.at("metadata", (broker) =>
     withConnections(broker, (connections) => hangingTransactions(broker, connections, suspects)),
   );
   return new Set(found?.map(partitionKey));

@@ -99,8 +99,8 @@ function loadOf(
     history?.rebalances[0]?.startedMs ?? 0,
   );
   const isIdle = nowMs - sinceMs > Math.max(GRACE_PERIOD_MS, 2 * intervalMs);
-  const commitsInPlace = (activity?.lastCommitMs ?? 0) > sinceMs;
-  const mayCommitRarely = intervalMs === 0 && !commitsInPlace && nowMs - sinceMs < RARE_COMMITS_MS;
+  const commitsWithoutAdvancing = (activity?.lastCommitMs ?? 0) > sinceMs;
+  const mayCommitRarely = intervalMs === 0 && !commitsWithoutAdvancing && nowMs - sinceMs < RARE_COMMITS_MS;
   const betweenCommits = intervalMs > GRACE_PERIOD_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
   const isBehind =
     overdue > betweenCommits ||

@@ -28,8 +28,8 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
   const { group, cluster, membership, readings } = facts;
   if (membership === null) return withoutCoordinator(facts);
   const unserved = readings.filter(({ offsets }) => offsets === null);
-  const looked = [...unserved.slice(0, UNSERVED_MAX), ...readings.filter(({ offsets }) => offsets !== null)];
-  const obstacles = new Map(looked.map((one) => [one, obstacleOf(facts, one)]));
+  const examined = [...unserved.slice(0, UNSERVED_MAX), ...readings.filter(({ offsets }) => offsets !== null)];
+  const obstacles = new Map(examined.map((one) => [one, obstacleOf(facts, one)]));
   const free = readings.filter((one) => obstacles.get(one) === null);
   const isIdle = membership.members.length === 0 || stopsAll(membership);
   const isShared = membership.type === "share";

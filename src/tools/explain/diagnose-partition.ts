@@ -64,7 +64,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     ...findings,
   ];
   return [
-    { ...first, evidence: [placeText(partition), ...tierEvidence(cluster, partition), ...first.evidence] },
+    { ...first, evidence: [replicasText(partition), ...tierEvidence(cluster, partition), ...first.evidence] },
     ...rest,
   ];
 }
@@ -91,7 +91,7 @@ function because(
 const inSyncText = ({ isr, replicas }: PartitionFacts): string =>
   `${isr.length} of ${counted(replicas.length, "replica")} in sync`;
 
-function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
+function replicasText({ leader, isr, replicas, offsets }: PartitionFacts): string {
   const range =
     offsets === null
       ? ""

@@ -3,7 +3,7 @@ import type { ClusterEvent, EventSource } from "../../platform/base/cluster-even
 import type { Rebalances } from "../../protocol/reports/rebalance-history-types.js";
 import type { GroupDescription, GroupMember } from "../../client/admin/groups.js";
 import type { GivenUp, HeldPartition } from "../../client/admin/share-groups.js";
-import type { ReportedState } from "../../client/cluster/single-broker-client.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
 import type { Replication } from "../cluster/replication-status.js";

@@ -13,7 +13,7 @@ import type { Rebalances } from "../../protocol/reports/rebalance-history-types.
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UnknownTopic } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -64,8 +64,8 @@ export async function explainPartition(
   { topic, partition }: TopicPartition,
   options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await ClusterProbe.open(client, options);
-  const metadata = await survey.ask("metadata", (broker) => describeMetadata(broker, [topic], "with-rights"));
+  const probe = await ClusterProbe.open(client, options);
+  const metadata = await probe.ask("metadata", (broker) => describeMetadata(broker, [topic], "with-rights"));
   const [described] = metadata.topics;
   const error = described?.error;
   if (described === undefined || error === "UNKNOWN_TOPIC_OR_PARTITION" || error === "INVALID_TOPIC_EXCEPTION") {
@@ -73,9 +73,9 @@ export async function explainPartition(
     throw new UnknownTopic(`topic ${topic} does not exist${near || ";"} "kontiki topics list" shows all topics`);
   }
   if (error !== "NONE") throw rejectionOf(topic, described, permissionFor(client, "Metadata", topic));
-  const located = await locate(survey, metadata, (one) => one.partition === partition);
+  const located = await locate(probe, metadata, (one) => one.partition === partition);
   const events = located.map(() => ({ topic, partition }));
-  const { cluster, partitions } = await inspect(survey, { metadata, partitions: located, events });
+  const { cluster, partitions } = await inspect(probe, { metadata, partitions: located, events });
   const [facts] = partitions;
   if (facts === undefined) {
     const { length } = described.partitions;
@@ -86,7 +86,7 @@ export async function explainPartition(
   const [first, ...also] = diagnosePartition(cluster, facts);
   const timeline = eventEntries(cluster.events, partitions);
   const subject = { kind: "partition", topic, partition } as const;
-  return { subject, atMs: cluster.nowMs, ...first, also, timeline, unknown: [...survey.unknown] };
+  return { subject, atMs: cluster.nowMs, ...first, also, timeline, unknown: [...probe.unknown] };
 }
 
 /** @throws UnknownGroup, UserError */
@@ -95,10 +95,10 @@ export async function explainGroup(
   group: string,
   options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await ClusterProbe.open(client, options);
-  const facts = await groupFacts(survey, group, { withTimeline: true }).catch(async (error: unknown) => {
-    if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
-    const full = memoryFull("group", group, survey.probes.values());
+  const probe = await ClusterProbe.open(client, options);
+  const facts = await groupFacts(probe, group, { withTimeline: true }).catch(async (error: unknown) => {
+    if (!(error instanceof UnknownGroup) || !probe.isWhole) throw error;
+    const full = memoryFull("group", group, probe.probes.values());
     const why =
       full === null
         ? []
@@ -124,7 +124,7 @@ export async function explainGroup(
     ...first,
     also,
     timeline,
-    unknown: [...survey.unknown],
+    unknown: [...probe.unknown],
   };
 }
 
@@ -134,9 +134,9 @@ export async function lagReasons(
   groups: readonly string[],
 ): Promise<ReadonlyMap<string, LagReason>> {
   if (groups.length === 0) return new Map();
-  const survey = await ClusterProbe.open(client);
+  const probe = await ClusterProbe.open(client);
   const found = await concurrentFlatMap(groups.slice(0, LAG_REASONS_MAX), async (group) => {
-    const facts = await nullOnError(groupFacts(survey, group, { withTimeline: false }));
+    const facts = await nullOnError(groupFacts(probe, group, { withTimeline: false }));
     if (facts === null) return [];
     const [{ cause, severity, summary, brief }] = diagnoseGroup(facts);
     return [[group, { cause, severity, summary, brief }] as const];

@@ -6,7 +6,7 @@ import type {
   Rebalances,
 } from "../../protocol/reports/rebalance-history-types.js";
 import { describeRebalances, type ReportedCause } from "../../client/admin/group-rebalance-history.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 /** Phrases that complete "waits for X to …". */
 export const AWAITED_TEXTS: { readonly [what in Awaited]: string } = {

@@ -8,7 +8,7 @@ import { type AcceptedLoss, giveUpPartition, type LostPartition } from "../../cl
 import { type ClusterConnections, retryWhileMoving, withConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
@@ -139,7 +139,7 @@ async function factsOf(
         }) ?? null,
       transactions:
         open?.found
-          .filter((its) => its.partitions.some((place) => partitionKey(place) === key))
+          .filter((its) => its.partitions.some((partition) => partitionKey(partition) === key))
           .map((its) => its.transactionalId) ?? null,
     };
   });

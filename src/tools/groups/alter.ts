@@ -4,7 +4,7 @@
  */
 import { table } from "../../platform/base/terminal-table.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { readSetting } from "../cluster-file/parse-settings.js";
 import { amountText } from "../../platform/format/setting-values-with-units.js";
 import { attempt, Mistake } from "../cluster-file/yaml.js";

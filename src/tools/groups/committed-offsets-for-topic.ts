@@ -6,7 +6,7 @@ import { withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { GROUPS, listAtCoordinators } from "../../client/cluster/list-across-coordinators.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface OffsetsInTopic {
   /** Offsets by group and partition, sorted by group name. Includes only groups that this user may describe. */

@@ -8,7 +8,7 @@ import { isAbsent } from "../../client/admin/groups.js";
 import { deleteShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { isRejectedWith, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import type { CommandResult } from "../common/command-result.js";

@@ -4,7 +4,7 @@ import { table } from "../../platform/base/terminal-table.js";
 import { deleteGroup, isAbsent } from "../../client/admin/groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { rejectionIn, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/command-result.js";
 import { lookUpGroup } from "./read-group-state.js";
 import { requireEmptyGroup } from "./reset.js";

@@ -16,7 +16,7 @@ import {
 import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import type { CommandResult } from "../common/command-result.js";
@@ -35,10 +35,10 @@ export async function describeShareGroup(
   const stored = await withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group));
   const positions = new Map(stored.map((one) => [partitionKey(one), one]));
   const owners = ownersOf(membership);
-  const places = [...new Set([...positions.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
-  const [bounds, inFlight] = await Promise.all([knownBounds(client, places), heldAtLeaders(client, group)]);
-  const partitions = places.map((place) => {
-    const key = partitionKey(place);
+  const topicPartitions = [...new Set([...positions.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
+  const [bounds, inFlight] = await Promise.all([knownBounds(client, topicPartitions), heldAtLeaders(client, group)]);
+  const partitions = topicPartitions.map((topicPartition) => {
+    const key = partitionKey(topicPartition);
     const [position, held, log] = [positions.get(key), inFlight.partitions.get(key), bounds.get(key)];
     const ranges = held?.ranges ?? (inFlight.unknown === null ? [] : null);
     // The leader has not loaded the share-partition: no records are acquired, but some deliveries may have failed.
@@ -48,7 +48,7 @@ export async function describeShareGroup(
     const startOffset = held?.startOffset ?? position?.offset ?? null;
     const lag = held?.lag ?? position?.lag ?? null;
     return {
-      ...place,
+      ...topicPartition,
       startOffset,
       start: log?.start ?? null,
       end: log?.end ?? null,

@@ -9,7 +9,7 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 /** Larger lags are reported without checking for markers. */
@@ -75,13 +75,13 @@ async function onlyMarkers(client: KafkaClient, lags: readonly Lagging[], at: At
   return concurrentFlatMap(
     groupBy(tails, ({ leader }) => leader),
     async ([id, led]) => {
-      const look = async (leader: KafkaClient) => {
+      const read = async (leader: KafkaClient) => {
         const found: string[] = [];
         for (const some of groupBy(led, ({ round }) => round).values())
           for (const { key } of await tailsWithoutRecords(leader, some)) found.push(key);
         return found;
       };
-      return (await at(id, look)) ?? [];
+      return (await at(id, read)) ?? [];
     },
   );
 }

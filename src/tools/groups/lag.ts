@@ -5,7 +5,7 @@ import { consumerLag } from "../../protocol/records/consumer-lag.js";
 import type { GroupType } from "../../protocol/reports/group-view-types.js";
 import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 

@@ -14,7 +14,7 @@ import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-cl
 import { GROUPS, listAtCoordinators } from "../../client/cluster/list-across-coordinators.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
@@ -117,12 +117,12 @@ async function describePartitions(
   const { type, state, members } = membership;
   if (type === "share") return describeShareGroup(client, group, membership);
   const owners = ownersOf(membership);
-  const places = new Map([...owners.keys(), ...committed.keys()].map((key) => [key, partitionOf(key)]));
-  if (places.size === 0 && isAbsent(membership)) return describeAbsent(client, group);
-  const bounds = await knownBounds(client, await visible(client, [...places.values()], committed));
-  const measured = [...places]
-    .map(([key, place]) => ({
-      ...place,
+  const topicPartitions = new Map([...owners.keys(), ...committed.keys()].map((key) => [key, partitionOf(key)]));
+  if (topicPartitions.size === 0 && isAbsent(membership)) return describeAbsent(client, group);
+  const bounds = await knownBounds(client, await visible(client, [...topicPartitions.values()], committed));
+  const measured = [...topicPartitions]
+    .map(([key, location]) => ({
+      ...location,
       ...progress(committed.get(key) ?? null, bounds.get(key) ?? null),
       member: owners.get(key)?.at(-1)?.name ?? null,
     }))
@@ -181,11 +181,11 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
 /** Omits assigned topics that this user may not describe, because requests for them would fail. */
 async function visible(
   client: KafkaClient,
-  places: readonly TopicPartition[],
+  topicPartitions: readonly TopicPartition[],
   committed: ReadonlyMap<string, number>,
 ): Promise<readonly TopicPartition[]> {
   const known = new Set([...committed.keys()].map((key) => partitionOf(key).topic));
-  if (places.every(({ topic }) => known.has(topic))) return places;
+  if (topicPartitions.every(({ topic }) => known.has(topic))) return topicPartitions;
   for (const topic of await visibleTopics(client)) known.add(topic);
-  return places.filter(({ topic }) => known.has(topic));
+  return topicPartitions.filter(({ topic }) => known.has(topic));
 }

@@ -4,7 +4,7 @@ import { describeGroup, type GroupDescription } from "../../client/admin/groups.
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 export class UnknownGroup extends UserError {}

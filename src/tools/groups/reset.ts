@@ -12,7 +12,7 @@ import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/suggested-commands.js";
 import type { StartAt } from "../common/parse-option-values.js";
@@ -171,13 +171,13 @@ async function planned(
     return [...bounds]
       .sort(([a], [b]) => a - b)
       .map(([partition, one]): PlannedChange => {
-        const place = { topic: choice.topic, partition, end: one.end };
-        const before = committed.get(partitionKey(place)) ?? null;
-        const plain = goalOf(goal, since, partitionKey(place));
-        if (plain === null) return { ...place, before, after: null, lag: null, cutFrom: null };
+        const topicPartition = { topic: choice.topic, partition, end: one.end };
+        const before = committed.get(partitionKey(topicPartition)) ?? null;
+        const plain = goalOf(goal, since, partitionKey(topicPartition));
+        if (plain === null) return { ...topicPartition, before, after: null, lag: null, cutFrom: null };
         const after = resetOffset(plain, one, before);
         const asked = askedOffset(plain, before);
-        return { ...place, before, after, lag: one.end - after, cutFrom: asked === after ? null : asked };
+        return { ...topicPartition, before, after, lag: one.end - after, cutFrom: asked === after ? null : asked };
       });
   });
 }

@@ -7,7 +7,7 @@ import {
 } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import type { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 
 export type GroupSettings = ReadonlyMap<string, string>;

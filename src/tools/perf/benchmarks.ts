@@ -1,19 +1,19 @@
 /** The three tests of `kontiki perf`. Each uses the same connections for its warm-up and its measured phase. */
 import { toHex } from "../../platform/base/bytes.js";
 import { eachRecord } from "../../protocol/records/record-reader.js";
-import { Batches, MARK } from "./prebuilt-record-batches.js";
+import { PrebuiltBatches, MARK } from "./prebuilt-batches.js";
 import { Consumer } from "./consumer.js";
 import type { Leaders, Range } from "./leaders.js";
 import { LeaderConnections } from "./leader-connections.js";
 import type { PerfOptions } from "./options.js";
 import { type Phase, RECORD_OVERHEAD_BYTES } from "./test-durations-and-rates.js";
 import { produce } from "./producer.js";
-import { addLatencies, Schedule, type Slice } from "./record-send-schedule.js";
+import { addLatencies, SendSchedule, type Slice } from "./send-schedule.js";
 import { type Ending, Counters } from "./counters.js";
 
 /** After producing has ended, an end-to-end test stops waiting if no record arrives for this long. */
 const ARRIVAL_MS = 10_000;
-const LOOK_MS = 2;
+const POLL_MS = 2;
 
 export interface Test {
   /** @throws UserError */
@@ -120,7 +120,7 @@ export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Ran
         return batches.marked(slice.count, mark);
       },
     });
-    for (lastMs = clock.nowMs(); awaited.size > 0 && clock.nowMs() - lastMs < ARRIVAL_MS; await clock.sleep(LOOK_MS))
+    for (lastMs = clock.nowMs(); awaited.size > 0 && clock.nowMs() - lastMs < ARRIVAL_MS; await clock.sleep(POLL_MS))
       if (isClosed || isStopped()) return "stopped";
     for (const { count } of awaited.values()) tally.missing += count;
     awaited.clear();
@@ -138,14 +138,14 @@ export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Ran
 
 async function producerOf({ leaders, options }: Bench) {
   const links = new LeaderConnections(leaders, options);
-  const batches = new Batches(leaders.reach, options);
+  const batches = new PrebuiltBatches(leaders.reach, options);
   await links.open();
   const shape = {
     partitions: leaders.count,
     recordBytes: options.size + RECORD_OVERHEAD_BYTES,
     batchRecords: batches.maxRecords,
   };
-  return { links, batches, scheduleOf: (phase: Phase) => new Schedule(phase, shape, leaders.reach.clock.nowMs()) };
+  return { links, batches, scheduleOf: (phase: Phase) => new SendSchedule(phase, shape, leaders.reach.clock.nowMs()) };
 }
 
 function arrived(tally: Counters, slice: Slice, batch: Uint8Array, nowMs: number): void {

@@ -2,7 +2,7 @@
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
-import { KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { Counters } from "./counters.js";

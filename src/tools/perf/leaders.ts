@@ -4,7 +4,7 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
-import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";

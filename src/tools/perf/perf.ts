@@ -8,7 +8,7 @@
 import { thousands } from "../../platform/base/plurals.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";

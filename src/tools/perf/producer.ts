@@ -3,13 +3,13 @@
  * idempotent, because order and duplicates do not matter.
  */
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
-import type { Infer } from "../../protocol/wire/message-declaration-dsl.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { Infer } from "../../protocol/wire/message.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { GIVE_UP_MS, type LeaderConnection, type LeaderConnections, RETRY_MS } from "./leader-connections.js";
 import type { Acks } from "./options.js";
 import { ClientLoop } from "./client-loop.js";
-import type { Schedule, Slice } from "./record-send-schedule.js";
+import type { SendSchedule, Slice } from "./send-schedule.js";
 import type { Ending, Counters } from "./counters.js";
 
 /** No more batches are added to a request of this size. */
@@ -18,7 +18,7 @@ const ACKS_MS = 20_000;
 
 export interface Production {
   readonly links: LeaderConnections;
-  readonly schedule: Schedule;
+  readonly schedule: SendSchedule;
   readonly acks: Acks;
   readonly tally: Counters;
   batchOf(slice: Slice): Uint8Array;

@@ -5,7 +5,7 @@
 import { toHex } from "../../platform/base/bytes.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { nullOnError, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
 import { accepted, createTopic } from "../cluster/topics.js";
 import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -105,11 +105,11 @@ export async function freeBytes(client: KafkaClient): Promise<number | null> {
     const { dirs } = await describeLogDirs(broker, []);
     return Math.min(...dirs.filter(({ error }) => error === "NONE").map(spareBytes));
   };
-  const look = async (cluster: ClusterClient) => {
+  const describe = async (cluster: ClusterClient) => {
     await cluster.lookUp([], 0);
     return Promise.all(cluster.brokers.map((id) => nullOnError(cluster.atBroker(id, minSpareBytesAt))));
   };
-  const found = await withClusterClient(client, look, { requestMs: ASK_MS });
+  const found = await withClusterClient(client, describe, { requestMs: ASK_MS });
   const known = found.filter((one) => one !== null && one >= 0 && one < Infinity).map(Number);
   return known.length === 0 ? null : Math.min(...known);
 }

@@ -1,7 +1,7 @@
 /** `kontiki check --production`: verifies the production checklist, and prints a remedy for each failure. */
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { adviserFor } from "../common/suggested-commands.js";

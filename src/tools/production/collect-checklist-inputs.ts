@@ -7,8 +7,8 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
-import { Racks } from "../../platform/base/rack-spread.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { RackSpread } from "../../platform/base/rack-spread.js";
 import { check, type CheckReport } from "../cluster/check-connectivity.js";
 import { type NodePlacement, nodePlacement } from "../cluster/node-placement.js";
 import { MIN_ISR } from "../cluster/overridden-settings.js";
@@ -61,7 +61,7 @@ export async function readFacts(cluster: ClusterClient, note: (text: string) => 
     return [{ id, settings: configs.length === 0 ? null : valuesOf(configs) }];
   });
   const voters = await readVoters(client);
-  const topics = await readTopics(client, new Racks(health.brokers));
+  const topics = await readTopics(client, new RackSpread(health.brokers));
   // Only a wildcard ACL or a super user would cover this name.
   const [probe] = (await describeMetadata(client, [PROBE_TOPIC])).topics;
   const seesEverything = probe?.error !== "TOPIC_AUTHORIZATION_FAILED" && (await client.may("describe"));
@@ -83,7 +83,7 @@ async function readVoters(client: KafkaClient): Promise<ProductionFacts["voters"
   return voters.map(({ id }) => ({ id, host: listeners.get(id)?.[0]?.host ?? null }));
 }
 
-async function readTopics(client: KafkaClient, racks: Racks): Promise<readonly TopicFacts[]> {
+async function readTopics(client: KafkaClient, racks: RackSpread): Promise<readonly TopicFacts[]> {
   const { topics } = await describeMetadata(client, null, "with-rights");
   const readable = topics.filter(({ rights }) => isAuthorized(rights, "describe-configs")).map(({ name }) => name);
   const values = await configValues(client, "topic", readable, [MIN_ISR, DURABLE, UNCLEAN, UNDER_PRESSURE]);

@@ -3,7 +3,7 @@ import { reassignCurrent, type ReassignOptions, skippedText, toMove } from "./re
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { type ClusterState, clusterState } from "./cluster-state.js";
 import { counted } from "../../platform/base/plurals.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clearThrottles } from "./throttle.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -13,7 +13,7 @@ import { brokerConfigs } from "../cluster/fetch-broker-configs.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { CommandResult } from "../common/command-result.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { Racks } from "../../platform/base/rack-spread.js";
+import { RackSpread } from "../../platform/base/rack-spread.js";
 import { sharedRacksText } from "../cluster/rack-spread.js";
 import { awaitDiskSpace, GROWTH } from "./disk-space-check.js";
 import { electLeaders } from "./elect-leaders.js";
@@ -205,7 +205,7 @@ function excludedNotes(cluster: ClusterClient, { brokers, partitions }: ClusterS
 
 /** The partitions that `kontiki status` will still report after these moves. */
 function stillSharing({ brokers, partitions }: ClusterState, moves: readonly Move[]): readonly TopicPartition[] {
-  const racks = new Racks(brokers);
+  const racks = new RackSpread(brokers);
   const up = brokers.filter(({ isUp }) => isUp);
   const moved = new Map(moves.map((move) => [partitionKey(move), move.replicas]));
   return partitions

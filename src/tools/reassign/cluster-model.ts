@@ -1,6 +1,6 @@
 /** The planner's input, and the model of replicas, leaders and disk space that it changes while it builds a plan. */
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { type RackedBroker, Racks } from "../../platform/base/rack-spread.js";
+import { type RackedBroker, RackSpread } from "../../platform/base/rack-spread.js";
 import { nearBytesOf } from "../disks/copy-restore-space-check.js";
 import { type Item, Load, minBy, sumOf } from "./even-out.js";
 
@@ -94,7 +94,7 @@ export interface Planned {
  */
 export class ClusterModel {
   readonly partitions: readonly Planned[];
-  readonly racks: Racks;
+  readonly racks: RackSpread;
   readonly stored: Load;
   readonly led: Load;
   readonly #disks = new Map<number, readonly Space[]>();
@@ -105,7 +105,7 @@ export class ClusterModel {
     readonly candidates: readonly CandidateBroker[],
     brokers: readonly RackedBroker[],
   ) {
-    this.racks = new Racks(brokers);
+    this.racks = new RackSpread(brokers);
     for (const { id, disk, logDirs } of candidates)
       if (disk !== null)
         this.#disks.set(

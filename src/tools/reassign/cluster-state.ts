@@ -11,7 +11,7 @@ import { listPartitionReassignments, type Reassignment } from "../../client/admi
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { errorOf, rejectionOf } from "../../client/cluster/error-responses.js";
 import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { isRetriable, remedyFor } from "../../client/connection/retriable.js";

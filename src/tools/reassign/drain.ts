@@ -11,7 +11,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/command-result.js";
 import { PROPAGATION, readBack } from "../common/read-back.js";

@@ -5,8 +5,8 @@ import { named, someNames } from "../../platform/format/lists.js";
 import { configValues } from "../../client/admin/configs.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
-import { Racks } from "../../platform/base/rack-spread.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { RackSpread } from "../../platform/base/rack-spread.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { CommandResult } from "../common/command-result.js";
 import { cancelDiskMoves } from "../disks/move.js";
@@ -101,7 +101,7 @@ export async function plannedMoves(
     throw new UserError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
   const chosen = new Set(only);
   const now = all.filter(({ partition }) => only === null || chosen.has(partition));
-  const targets = targetsOf(now.map(beforeOf), to, replicas, new Racks(brokers));
+  const targets = targetsOf(now.map(beforeOf), to, replicas, new RackSpread(brokers));
   return now.map((one, i) => ({ ...one, before: beforeOf(one), replicas: targets[i] ?? [] }));
 }
 
@@ -116,7 +116,7 @@ export function targetsOf(
   now: readonly (readonly number[])[],
   to: readonly number[],
   replicas: number | null,
-  racks = new Racks([]),
+  racks = new RackSpread([]),
 ): readonly (readonly NodeId[])[] {
   const brokers = [...new Set(to)];
   const held = new Map(brokers.map((id) => [id, 0]));

@@ -1,6 +1,6 @@
 /** Warns of moves that weaken the rack spread, or that work against another operator's drain. */
 import { counted } from "../../platform/base/plurals.js";
-import { Racks } from "../../platform/base/rack-spread.js";
+import { RackSpread } from "../../platform/base/rack-spread.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -20,7 +20,7 @@ export async function moveWarnings(cluster: ClusterClient, moves: readonly Move[
 
 /** Returns null unless the moves put some partition's replicas into fewer racks than their number allows. */
 export function rackWarning(brokers: readonly BrokerState[], moves: readonly Move[], remedy: string): string | null {
-  const racks = new Racks(brokers);
+  const racks = new RackSpread(brokers);
   const racksOf = (ids: readonly number[]) => new Set(ids.flatMap((id) => racks.of(id) ?? []));
   const narrowed = moves.filter(
     ({ before, replicas }) => racksOf(replicas).size < Math.min(racksOf(before).size, replicas.length),

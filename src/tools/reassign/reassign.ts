@@ -11,7 +11,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { unchangedCommand } from "../../client/cluster/connection-error-messages.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { PROPAGATION, readBack } from "../common/read-back.js";
 import { commandOn } from "../common/suggested-commands.js";
@@ -34,7 +34,7 @@ export { beforeOf } from "./cluster-state.js";
 
 /** The number of partitions that move concurrently. Each temporarily needs disk space for an extra replica. */
 const PORTION = 100;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const RAISE_MS = 5_000;
 const NOTE_MS = 15_000;
 
@@ -197,7 +197,7 @@ async function waitForMoves(
     return moveOutcomes(cluster, portion, accepts);
   };
   for (;;) {
-    await readBack(clock, { forMs: Infinity, everyMs: LOOK_MS }, readOngoing, (left) => left.length === 0);
+    await readBack(clock, { forMs: Infinity, everyMs: POLL_MS }, readOngoing, (left) => left.length === 0);
     const { state } = await readBack(clock, PROPAGATION, readOutcomes, (all) => !all.includes("overridden"));
     if (state.includes("moving")) continue;
     const overridden = portion.filter((_, i) => state[i] === "overridden").map(partitionKey);

@@ -5,7 +5,7 @@
  */
 import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -15,13 +15,13 @@ import { sizeText } from "../../platform/format/sizes.js";
 import type { Moment } from "../../platform/format/times.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { decodedJson, schemasOf, withField } from "../schemas/format-decoded-records.js";
-import { GroupConsumer } from "./consume-group.js";
+import { GroupConsumer } from "./group-consumer.js";
 import { bytesOf, type Consumed, type Select } from "./fetch-records.js";
 import { inTimeOrder, lastOfPartition } from "./last-records.js";
 import type { Printed } from "./consume-format-string.js";
 import { type Output, Printer } from "./printer.js";
-import { type From, ReadTopics, type Start } from "./topics-and-start-offsets.js";
-import { GIVE_UP_MS, Reader, type ReadPlan } from "./partition-reader.js";
+import { type From, ReadTopics, type Start } from "./read-topics.js";
+import { GIVE_UP_MS, PartitionReader, type ReadPlan } from "./partition-reader.js";
 
 export type { Consumed, Output };
 
@@ -74,7 +74,7 @@ export async function consume(
     if (group !== undefined)
       return await new GroupConsumer(topics, { ...plan, group, isStartNamed }, printer).run(stop);
     const reading =
-      last === undefined ? new Reader(topics, plan, printer).run() : readLast(topics, last, plan, printer);
+      last === undefined ? new PartitionReader(topics, plan, printer).run() : readLast(topics, last, plan, printer);
     await Promise.race([stop, reading]);
   } finally {
     printer.close();
@@ -96,7 +96,7 @@ async function patternError(client: KafkaClient, pattern: string): Promise<UserE
 async function endOf(topics: ReadTopics, start: Start, given: ConsumeOptions["until"], output: Output) {
   if (given === undefined) return undefined;
   const end = await topics.startOf(given, (text) => output.note(text), "ending");
-  const msOf = (place: Start) => (typeof place === "object" && "sinceMs" in place ? place.sinceMs : NaN);
+  const msOf = (position: Start) => (typeof position === "object" && "sinceMs" in position ? position.sinceMs : NaN);
   if (
     start === "latest" ||
     msOf(end) < msOf(start) ||
@@ -127,7 +127,7 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
   }
   await printer.print(inTimeOrder(all));
   // Without `follow`, the reader has nothing to read, and only reports open transactions.
-  await new Reader(topics, { ...plan, start: "beginning", resume, isAtEnd: !plan.follow }, printer).run();
+  await new PartitionReader(topics, { ...plan, start: "beginning", resume, isAtEnd: !plan.follow }, printer).run();
 }
 
 function tailOf(

@@ -1,6 +1,6 @@
 /** Detects edits to a saved record's `decoded` field, by comparing it with the decoded bytes. Performs no I/O. */
 import { printLogicalBytes } from "../../protocol/schemas/avro/binary-logical-types.js";
-import { isJsonArray, isJsonObject, type Json, JsonNumber, printJson } from "../../protocol/schemas/lossless-json.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber, printJson } from "../../protocol/schemas/parse-json.js";
 import { misleadingDecimal } from "../../protocol/schemas/protobuf/well-known-type-validation.js";
 import type { Decoded } from "../schemas/record-decoder.js";
 import { isSameJson, jsonIn } from "./same-json.js";

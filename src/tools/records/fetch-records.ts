@@ -1,5 +1,5 @@
 /** One Fetch request to a leader, and the records in its response. */
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";

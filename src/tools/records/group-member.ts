@@ -2,7 +2,7 @@
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/cluster-and-coordinator-discovery.js";
 import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -18,7 +18,7 @@ import { JoinGroupRequest, JoinGroupResponse } from "../../protocol/wire/message
 import { HeartbeatRequest, HeartbeatResponse } from "../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/wire/messages/13-leave-group.js";
 import { SyncGroupRequest, SyncGroupResponse } from "../../protocol/wire/messages/14-sync-group.js";
-import { ProtocolError, Reader } from "../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError, Reader } from "../../protocol/wire/message.js";
 import { assign, STRATEGIES } from "./assignors.js";
 
 /** How long the group waits for this member after a `kill -9`. */
@@ -27,7 +27,7 @@ const REBALANCE_MS = 60_000;
 /** The JoinGroup timeout. If other members delay the join for longer, the request is retried. */
 const JOIN_REQUEST_MS = REBALANCE_MS + 5_000;
 /** Selects a dedicated connection, so that heartbeats do not queue behind fetches. */
-const COORDINATOR_LANE = 1;
+const COORDINATOR_CONNECTION = 1;
 /** The first version of LeaveGroup with a list of members. */
 const MEMBERS_SINCE = 3;
 
@@ -172,7 +172,7 @@ export class GroupMember {
   async #connect(): Promise<KafkaClient> {
     const { nodeId } = await this.#findCoordinator();
     await this.cluster.lookUp([], 0); // the coordinator may have started since the last metadata lookup
-    return this.cluster.connection(nodeId, COORDINATOR_LANE);
+    return this.cluster.connection(nodeId, COORDINATOR_CONNECTION);
   }
 
   /** The connection is kept until a request fails on it. */

@@ -4,7 +4,7 @@
  */
 import { isRemote, notDownloaded } from "../../client/admin/list-offsets.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { type Consumed, type FetchRange, fetchRecords, type Select } from "./fetch-records.js";

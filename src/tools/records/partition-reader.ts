@@ -2,18 +2,18 @@
 import { listTopicOffsets, type OffsetSpec } from "../../client/admin/list-offsets.js";
 import type { LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { timeText } from "../../platform/format/times.js";
-import { RetryNotes } from "../common/retry-message-limiter.js";
+import { RetryNotes } from "../common/retry-notes.js";
 import { type Consumed, type Fetched, fetchRecords, type Select } from "./fetch-records.js";
 import { lastOfPartition } from "./last-records.js";
 import type { Printer } from "./printer.js";
-import type { ReadTopics, Start } from "./topics-and-start-offsets.js";
+import type { ReadTopics, Start } from "./read-topics.js";
 
 /** The regular metadata refresh interval, at which new partitions are discovered. */
 const REFRESH_MS = 30_000;
@@ -50,7 +50,7 @@ export interface Position extends TopicPartition {
   readonly end: number;
 }
 
-export class Reader {
+export class PartitionReader {
   readonly #positions = new Map<string, Position>();
   /** Detects a recreated topic, in which the old offsets are meaningless. */
   readonly #topicIds = new Map<string, Uuid>();

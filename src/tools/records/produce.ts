@@ -5,22 +5,22 @@
 import { counted } from "../../platform/base/plurals.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { missingPartition, topicLimits } from "../../client/producer/topic-limit-checks.js";
 import { newProducerId } from "../../client/producer/producer.js";
 import type { CommandResult } from "../common/command-result.js";
 import { asJsonLines } from "./json-to-json-lines.js";
 import { BadLine } from "./parse-json-record.js";
-import { LineRecords, type RecordOptions } from "./input-lines-to-records.js";
-import { LoadCheck, type SchemaCheck } from "./validate-produce-input.js";
-import { type Line, Rounds } from "./send-input-in-chunks.js";
-import { WrittenLines } from "./produced-line-tracker.js";
-import { readAhead, Stopping } from "./produce-input-read-ahead.js";
+import { LineRecords, type RecordOptions } from "./line-records.js";
+import { InputValidator, type SchemaCheck } from "./input-validator.js";
+import { type Line, ChunkSender } from "./chunk-sender.js";
+import { WrittenLines } from "./written-lines.js";
+import { readAhead, StopSignal } from "./read-ahead.js";
 import { asUtf8Lines, linesOf, LineTooLong } from "./split-input-lines.js";
-import { ResumePoint } from "./produce-resume-hint.js";
+import { ResumePoint } from "./resume-point.js";
 
-export { keyAndValue, type NullText } from "./input-lines-to-records.js";
+export { keyAndValue, type NullText } from "./line-records.js";
 
 /** The limit for a line that may be larger than its record, because it is JSON or will be compressed. */
 const LINE_MAX_BYTES = 256 * 1024 * 1024;
@@ -52,7 +52,7 @@ export async function produce(
   const { keySeparator, partition, codec = "none", note = () => undefined, stop } = options;
   const leaders = new TopicLeaders(client, topic, "Produce");
   const tally = new WrittenLines(options.whole === true ? "file" : "line");
-  const stopping = new Stopping(stop);
+  const stopping = new StopSignal(stop);
   try {
     const { target, id } = await stopping.during(async () => {
       if (codec === "zstd") await initCodecs();
@@ -62,7 +62,7 @@ export async function produce(
       if (missing !== null) throw new UserError(missing);
       return { target: { ...(await topicLimits(client, leaders)), partitionCount }, id: await newProducerId(leaders) };
     }, `stopped\n  ${tally.text()}`);
-    const rounds = new Rounds(leaders, id, { maxBytes: target.maxBytes, codec, tally, note, stop });
+    const rounds = new ChunkSender(leaders, id, { maxBytes: target.maxBytes, codec, tally, note, stop });
     const reader = new LineRecords(options, target, note);
     const isVerbatim = codec === "none" && options.format !== "json" && options.encoder === undefined;
     const lineMaxBytes = isVerbatim ? target.maxBytes + Buffer.byteLength(keySeparator ?? "") : LINE_MAX_BYTES;
@@ -72,7 +72,7 @@ export async function produce(
       return linesOf(options.format === "json" ? asJsonLines(text, () => (tally.noun = "object")) : text, lineMaxBytes);
     };
     const { clock } = client.reach;
-    const check = new LoadCheck(options, target);
+    const check = new InputValidator(options, target);
     const resume = new ResumePoint();
     const reread = options.format === "json" ? options.reread : undefined;
     let [records, bytes, linesRead] = [0, 0, 0];
@@ -155,7 +155,7 @@ async function* eachAlone(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<rea
 /** Throws when stopped, so that a partial line is not mistaken for the last line. */
 async function* untilStopped(
   input: AsyncIterable<Uint8Array>,
-  stopping: Stopping,
+  stopping: StopSignal,
 ): AsyncGenerator<Uint8Array, void, void> {
   const chunks = input[Symbol.asyncIterator]();
   for (;;) {

@@ -7,7 +7,7 @@ import {
   JsonNumber,
   parseJson,
   printJson,
-} from "../../protocol/schemas/lossless-json.js";
+} from "../../protocol/schemas/parse-json.js";
 
 /** @returns undefined if the text is not JSON. A record's JSON may lie two levels deep in a saved line. */
 export function jsonIn(text: string, lenient = false): Json | undefined {

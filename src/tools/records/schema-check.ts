@@ -6,12 +6,12 @@ import { within } from "../../platform/world/promise-timeout.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import type { RecordHeader } from "../../protocol/records/record-reader.js";
 import { readFramed, type RecordPart } from "../../protocol/schemas/schema-id-framing.js";
-import { isJsonObject, type Json } from "../../protocol/schemas/lossless-json.js";
+import { isJsonObject, type Json } from "../../protocol/schemas/parse-json.js";
 import { type Decoded, PLAIN, RecordDecoder } from "../schemas/record-decoder.js";
 import type { Difference } from "./detect-decoded-field-edits.js";
 import { headersOf, isObject, savedBytes } from "./parse-json-record.js";
-import type { SchemaCheck } from "./validate-produce-input.js";
-import type { Line, Saved } from "./send-input-in-chunks.js";
+import type { SchemaCheck } from "./input-validator.js";
+import type { Line, Saved } from "./chunk-sender.js";
 import { jsonIn } from "./same-json.js";
 
 /** A warning must not make writes depend on the registry's availability. */

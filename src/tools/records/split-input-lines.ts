@@ -16,7 +16,7 @@ const TAB = 9;
 const LF = 10;
 const CR = 13;
 /** The encoding is detected from the first line, or from this many bytes of a longer line. */
-const LOOK_BYTES = 1 << 20;
+const PROBE_BYTES = 1 << 20;
 
 type Encoding = "unchanged" | "utf-16le" | "utf-16be";
 
@@ -39,8 +39,8 @@ function formOf(start: Uint8Array): Form {
 }
 
 /** Detects Western UTF-16 text without a byte-order mark: every other byte is NUL, and the rest are printable. */
-function hasNulsAt(line: Uint8Array, place: 0 | 1): boolean {
-  return line.every((byte, i) => (i % 2 === place ? byte === 0 : byte >= 0x20 || byte === CR || byte === TAB));
+function hasNulsAt(line: Uint8Array, parity: 0 | 1): boolean {
+  return line.every((byte, i) => (i % 2 === parity ? byte === 0 : byte >= 0x20 || byte === CR || byte === TAB));
 }
 
 /**
@@ -75,7 +75,7 @@ export async function* asUtf8Lines(
     else {
       held.push(chunk);
       heldBytes += chunk.length;
-      if (heldBytes >= LOOK_BYTES || chunk.includes(LF)) yield lined(begin(held));
+      if (heldBytes >= PROBE_BYTES || chunk.includes(LF)) yield lined(begin(held));
     }
   }
   if (held !== null) yield lined(begin(held));

@@ -4,7 +4,7 @@
  */
 import { type DialEnd, dialOnce, isAbsent, majorityMayRun } from "../../platform/world/tcp-port-probe.js";
 import type { Connection } from "../../platform/world/network.js";
-import type { Address, ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import type { Address, ConnectOptions } from "../../client/cluster/kafka-client.js";
 
 /**
  * - absent: the host name does not resolve, as before the first start
@@ -23,7 +23,7 @@ export interface PodAddresses {
 const DIAL_MS = 3_000;
 /** How long a proxy may take to close a connection that the node has refused. */
 const HOLD_MS = 2_000;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** How long a cluster must stay unreachable to count as down. A restart takes less time. */
 const LASTS_MS = 10_000;
 
@@ -39,7 +39,7 @@ export async function lastingPresence(
   pods?: PodAddresses,
 ): Promise<Presence> {
   const { clock } = reach;
-  for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(LOOK_MS)) {
+  for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(POLL_MS)) {
     let presence = presenceOf(await dialAll(reach, addresses));
     // A proxy connects to only one address of a shared name, so each broker is probed under its own name too.
     if (presence === "there" && pods !== undefined && (await removesNoNode(reach, pods)))
@@ -56,7 +56,7 @@ export async function isQuorumDown(
 ): Promise<boolean> {
   if (voters.length === 0) return false;
   const { clock } = reach;
-  for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(LOOK_MS)) {
+  for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(POLL_MS)) {
     const dial = pods !== undefined && (await removesNoNode(reach, pods)) ? dialThroughProxy : dialAll;
     const ends = await dial(reach, voters);
     if (majorityMayRun({ count: voters.length, absent: ends.filter(isAbsent).length })) return false;

@@ -11,7 +11,7 @@ import { named } from "../../platform/format/lists.js";
 import { NO_CLUSTER_YET } from "../../platform/base/stable-error-message-phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/single-broker-client.js";
+import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/brokers.js";
 import { status } from "../cluster/status.js";
 import type { CommandResult } from "../common/command-result.js";
@@ -42,7 +42,7 @@ export interface ScaleOptions extends TargetNodes {
   readonly note: (text: string) => void;
 }
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** In these releases a StatefulSet does not replace a broken pod, unless it is the last one that is still old. */
 const STUCK_POD =
   "If Kubernetes does not replace failing pods, as in releases 1.35.0 to 1.35.3, delete them one at a time, highest ordinal first: kubectl delete pod NAME";
@@ -282,7 +282,7 @@ class Deadline {
         throw new DeadlineExceeded(
           `${found.waits} for ${Math.round((clock.nowMs() - startedMs) / 1_000)} s now; run the command again to continue`,
         );
-      await clock.sleep(LOOK_MS);
+      await clock.sleep(POLL_MS);
     }
   }
 }

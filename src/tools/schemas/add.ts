@@ -6,7 +6,7 @@ import { table } from "../../platform/base/terminal-table.js";
 import { breakText } from "../cluster-file/schemas/check-compatibility.js";
 import { loadSchemas } from "../cluster-file/schemas/load-schema-files.js";
 import { planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan-registrations.js";
-import { Registrar } from "../cluster-file/schemas/register.js";
+import { SchemaRegistrar } from "../cluster-file/schemas/schema-registrar.js";
 import type { SchemaEntry, WantedSubject } from "../cluster-file/schemas/desired-schemas.js";
 import type { CommandResult } from "../common/command-result.js";
 import { similarSubject } from "./subjects.js";
@@ -47,7 +47,7 @@ export async function addSchema(registry: RegistryClient, wanted: readonly Wante
         : "";
     throw new UserError(`${breaksText(plans)}\nnothing was changed${advice}`);
   }
-  const registrar = new Registrar(registry);
+  const registrar = new SchemaRegistrar(registry);
   const done: { subject: string; version: number; id: number; added: boolean }[] = [];
   const changed: string[] = [];
   for (const plan of plans) {

@@ -9,18 +9,12 @@ import { quoted } from "../../platform/format/shell-quoting.js";
 import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/schema-format-interface.js";
 import { formatOf } from "../../protocol/schemas/schema-format-lookup.js";
 import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/schema-id-framing.js";
-import {
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  parseJson,
-  printJson,
-} from "../../protocol/schemas/lossless-json.js";
+import { isJsonObject, type Json, type JsonObject, parseJson, printJson } from "../../protocol/schemas/parse-json.js";
 import { JSON_SCHEMA } from "../../protocol/schemas/json/json-schema.js";
 import { validatorOf } from "../../protocol/schemas/json/validate-value.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { BadLine } from "../records/parse-json-record.js";
-import type { RecordEncoder } from "../records/input-lines-to-records.js";
+import type { RecordEncoder } from "../records/line-records.js";
 import { DistinctNotes, kindOfWarning } from "./format-decoded-records.js";
 import { existingVersion, similarSubject } from "./subjects.js";
 

@@ -9,7 +9,7 @@ import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { someNames } from "../../platform/format/lists.js";
 import { SchemaError } from "../../protocol/schemas/schema-format-interface.js";
-import { parseJson, printJson } from "../../protocol/schemas/lossless-json.js";
+import { parseJson, printJson } from "../../protocol/schemas/parse-json.js";
 import { TYPE_NAMES } from "../cluster-file/schemas/desired-schemas.js";
 import type { CommandResult } from "../common/command-result.js";
 

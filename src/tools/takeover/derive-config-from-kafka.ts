@@ -21,7 +21,7 @@ import { decodeText } from "../../platform/base/detect-text-encoding.js";
 import { readInputFile } from "../../platform/host/disk/read-user-file.js";
 import { absolutePath } from "../../platform/host/process/args-env-stdio.js";
 import { NetworkFault, type Network } from "../../platform/world/network.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { readKraft } from "./kraft/read-kraft.js";
 import { allDirectories, readRecord } from "./state-file.js";
 import { compareListeners } from "./settings/compare-listeners.js";
@@ -80,9 +80,9 @@ export async function prepareTakeover(
   const given = source.read();
   const own = resolved(given.values, source.environment);
   const apart = kafkaFile(own);
-  const places = await resolveDirectories(world.disk, own, source.environment, apart);
-  const owner = await ownerOf(world.disk, places);
-  const record = await readRecord(world.disk, places);
+  const directories = await resolveDirectories(world.disk, own, source.environment, apart);
+  const owner = await ownerOf(world.disk, directories);
+  const record = await readRecord(world.disk, directories);
   const origin = record?.origin ?? originOf(owner, apart ?? own);
   const old = withoutOldSettings(own, origin);
   if (record === null && old.refusals.length > 0) throw new TakeoverRejected(old.refusals);
@@ -91,24 +91,24 @@ export async function prepareTakeover(
   const ignored = ignoredSettings(new Map([...own].filter(([name]) => isKafkas && !(name in old.overlay))));
   const image = isKafkas ? source.imageVariables : undefined;
   const variables = image === undefined || owner === null ? NO_FINDINGS : checkImageVariables(given, image, origin);
-  const id = idOf(own, owner, record?.nodeId ?? null, places);
+  const id = idOf(own, owner, record?.nodeId ?? null, directories);
   const overlay = record?.overlay ?? {
     ...old.overlay,
     ...Object.fromEntries([...ignored.keys()].map((name) => [name, null])),
     ...(image !== undefined && withBackslashes(given, image).length > 0 && { [ESCAPES]: "true" }),
     ...(givenId(own) === null && { "node.id": String(id) }),
-    ...(await quorumOf(world, { own, old: old.overlay, id, origin, places }, options)),
+    ...(await quorumOf(world, { own, old: old.overlay, id, origin, directories }, options)),
   };
 
   const kafka = apart ?? resolved(unescaped(given, overlay, source), source.environment);
-  const { config, warnings, warningCodes } = settle(source, given, places, overlay);
+  const { config, warnings, warningCodes } = settle(source, given, directories, overlay);
   if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
     throw rejection(
       "other-voters",
       `--voters differs from ${votersText(config.voters)}, which ${record === null ? "the settings specify: remove either the option or the setting" : 'this takeover was started with: omit --voters, or run "kontiki takeover undo" first'}`,
     );
   const isAlone = config.roles.broker && config.roles.controller && config.voters.length === 1;
-  if (owner === null && record === null && isAlone) throw nothingIn(places);
+  if (owner === null && record === null && isAlone) throw nothingIn(directories);
 
   const listeners = apart === null ? NO_FINDINGS : compareListeners(apart, config.listeners);
   const locksOut = (warning: string) =>
@@ -117,7 +117,7 @@ export async function prepareTakeover(
   const { zookeeperData } = options;
   return {
     setup: {
-      ...places,
+      ...directories,
       nodeId: config.nodeId,
       origin,
       roles: config.roles,
@@ -154,9 +154,9 @@ export async function prepareTakeover(
  */
 export async function cameLater({ disk }: SetupWorld, source: SettingsSource): Promise<boolean> {
   const own = resolved(source.read().values, source.environment);
-  const places = await resolveDirectories(disk, own, source.environment, null);
-  if ((await ownerOf(disk, places)) !== null || (await readRecord(disk, places)) !== null) return false;
-  const ours = [...places.folders.map(({ into }) => into), `${places.metadata.into}/quorum`];
+  const directories = await resolveDirectories(disk, own, source.environment, null);
+  if ((await ownerOf(disk, directories)) !== null || (await readRecord(disk, directories)) !== null) return false;
+  const ours = [...directories.folders.map(({ into }) => into), `${directories.metadata.into}/quorum`];
   for (const path of ours) if (await disk.exists(`${path}/${META_PROPERTIES}`)) return true;
   if (own.get("kontiki.quorum.found")?.trim().toLowerCase() !== "false") return false;
   return !/controller/.test(own.get("process.roles") ?? "") || originOf(null, kafkaFile(own) ?? own) === "kraft";
@@ -171,10 +171,10 @@ function resolved(given: Given, environment: SettingsSource["environment"]): Giv
 }
 
 /** The plan compares Kafka's values with the node's, so both must read backslashes alike. */
-function unescaped({ values: given, places }: GivenSettings, overlay: Overlay, source: SettingsSource): Given {
+function unescaped({ values: given, origins }: GivenSettings, overlay: Overlay, source: SettingsSource): Given {
   const values = new Map(given);
   if (ESCAPES in overlay && !values.has(ESCAPES)) values.set(ESCAPES, "true");
-  applyEscapes({ values, places }, source.environment);
+  applyEscapes({ values, origins }, source.environment);
   return values;
 }
 
@@ -205,9 +205,9 @@ function givenId(own: Given): number | null {
 }
 
 /** An id that Kafka generated, or that a start script set, is found only in `meta.properties`. */
-function idOf(own: Given, owner: Owner | null, recorded: number | null, places: TakeoverDirectories): NodeId {
+function idOf(own: Given, owner: Owner | null, recorded: number | null, directories: TakeoverDirectories): NodeId {
   const id = givenId(own) ?? owner?.nodeId ?? recorded;
-  if (id === null) throw nothingIn(places);
+  if (id === null) throw nothingIn(directories);
   if (owner?.nodeId != null && owner.nodeId !== id)
     throw rejection(
       "other-node",
@@ -226,7 +226,7 @@ interface Node {
   readonly old: Overlay;
   readonly id: NodeId;
   readonly origin: Origin;
-  readonly places: TakeoverDirectories;
+  readonly directories: TakeoverDirectories;
 }
 
 /** Returns the quorum settings that the node's configuration lacks. */
@@ -256,10 +256,10 @@ async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): P
 }
 
 /** A dynamic quorum's voters are in the metadata log. A single voter's address may be that of a removed container. */
-async function storedVoters(world: SetupWorld, { own, origin, places }: Node): Promise<readonly Voter[]> {
+async function storedVoters(world: SetupWorld, { own, origin, directories }: Node): Promise<readonly Voter[]> {
   if (origin !== "kraft") return [];
   const listener = listOf(own.get("controller.listener.names") ?? "")[0] ?? null;
-  const { voters } = await readKraft(world, places.metadata.from, listener);
+  const { voters } = await readKraft(world, directories.metadata.from, listener);
   const [server, ...others] = listOf(own.get(BOOTSTRAP) ?? "");
   if (voters.length > 1 || others.length > 0) return voters;
   return server === undefined ? [] : voters.map(({ id }) => ({ id, ...readAddress(server, BOOTSTRAP) }));
@@ -286,8 +286,8 @@ async function freePort(network: Network, own: Given): Promise<number> {
   throw rejection("no-port", "no port is free for the controller: specify a port with --voters");
 }
 
-function settle(source: SettingsSource, given: GivenSettings, places: TakeoverDirectories, overlay: Overlay) {
-  redirect(given.values, source.environment, allDirectories(places));
+function settle(source: SettingsSource, given: GivenSettings, directories: TakeoverDirectories, overlay: Overlay) {
+  redirect(given.values, source.environment, allDirectories(directories));
   applyOverlay(given.values, overlay);
   try {
     const { settings, warnings, warningCodes } = source.settle(given);
@@ -304,8 +304,8 @@ function settle(source: SettingsSource, given: GivenSettings, places: TakeoverDi
   }
 }
 
-function nothingIn(places: TakeoverDirectories): TakeoverRejected {
-  const paths = [...new Set(allDirectories(places).map(({ from }) => from))].join(", ");
+function nothingIn(directories: TakeoverDirectories): TakeoverRejected {
+  const paths = [...new Set(allDirectories(directories).map(({ from }) => from))].join(", ");
   return rejection(
     "no-data",
     `found nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they include log.dirs, and, in a container, that Kafka's volume is mounted there`,

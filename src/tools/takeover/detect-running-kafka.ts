@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { isWildcard, readListeners, type Address } from "../../node/parse-addresses.js";
 import { dialOnce } from "../../platform/world/tcp-port-probe.js";
 import type { Disk } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { Findings, Rejection, TakeoverSetup } from "./types.js";
 import { WARNING } from "./warning-marker-phrases.js";
 

@@ -9,7 +9,7 @@ import { unlinkDurably, writeFileAtomically } from "../../platform/world/atomic-
 import type { Disk } from "../../platform/world/disk.js";
 import { readText } from "./state-file.js";
 import type { Agreement } from "./steps/agreed-plan.js";
-import { pack, unpack } from "./steps/coordinator-node-protocol.js";
+import { pack, unpack } from "./steps/takeover-connection.js";
 import { rejectTakeover } from "./steps/shared-takeover-errors.js";
 import type { NodeBuilt } from "./types.js";
 

@@ -1,5 +1,5 @@
 /** The SCRAM users in Kafka's metadata, for `copy` and `export`: no API of Kafka returns them. Kafka may be running. */
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import type { StoredUsers } from "../access/import-scram-credentials.js";
 import { readKraft } from "./kraft/read-kraft.js";

@@ -11,7 +11,7 @@ import {
 } from "../../node/kafka-migration-marker-file.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { Disk } from "../../platform/world/disk.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import type { TakeoverSetup } from "./types.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;

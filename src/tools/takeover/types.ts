@@ -123,7 +123,7 @@ export interface TakeoverSetup {
   readonly overlay: Readonly<Record<string, string | null>>;
 }
 
-export interface NodeSurvey extends Findings {
+export interface NodeInventory extends Findings {
   readonly nodeId: NodeId;
   readonly roles: TakeoverSetup["roles"];
   /** The voters that this node expects, and whether the node was a voter in Kafka. */
@@ -135,30 +135,30 @@ export interface NodeSurvey extends Findings {
   readonly clusterId: string | null;
   /** The node's copy of the metadata, if any. */
   readonly cluster: KafkaCluster | null;
-  readonly settings: SettingsSurvey;
-  readonly folders: readonly DirectorySurvey[];
+  readonly settings: SettingsInventory;
+  readonly folders: readonly DirectoryInventory[];
 }
 
 /** The explicit static settings that affect records and permissions. They contain no secrets. */
-export interface SettingsSurvey {
+export interface SettingsInventory {
   readonly kafka: Values;
   readonly node: Values;
   /** The node has ACLs, and its controller listener would let any client change them. */
   readonly isExposed?: boolean;
 }
 
-export interface DirectorySurvey extends Findings {
+export interface DirectoryInventory extends Findings {
   readonly path: string;
   readonly clusterId: string | null;
   readonly nodeId: NodeId | null;
   readonly stoppedCleanly: boolean;
   /** When Kafka last wrote its high watermark checkpoint, which it does every few seconds while it runs. */
   readonly activeMs?: number | undefined;
-  readonly logs: readonly LogSurvey[];
+  readonly logs: readonly LogInventory[];
 }
 
 /** Scan results from older versions lack the optional fields, here and in the related types. */
-export interface SegmentSurvey {
+export interface SegmentInventory {
   readonly base: number;
   /** The offset after its last batch. */
   readonly next?: number;
@@ -167,7 +167,7 @@ export interface SegmentSurvey {
   readonly modifiedMs?: number;
 }
 
-export interface LogSurvey {
+export interface LogInventory {
   readonly topic: string;
   readonly partition: number;
   /** From `partition.metadata`. */
@@ -183,7 +183,7 @@ export interface LogSurvey {
   readonly highestProducerId: bigint;
   readonly bytes: number;
   /** Oldest first. Used to evaluate retention. */
-  readonly segments: readonly SegmentSurvey[];
+  readonly segments: readonly SegmentInventory[];
   readonly highWatermark?: number;
   /** The offset in the cleaner's checkpoint; 0 if the log was never compacted. */
   readonly cleanedTo?: number;

@@ -1,7 +1,7 @@
 /** Asks the brokers what the bucket has. */
 import { askTier, type StoredPartition, type StoredPrefix, type TierReports } from "../../client/admin/tier-restore.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { counted } from "../../platform/base/plurals.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";

@@ -3,7 +3,7 @@ import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import { askTier, type StoredPartition, type StoredPrefix } from "../../client/admin/tier-restore.js";
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { named } from "../../platform/format/lists.js";
 import { withoutUnit } from "../../platform/format/setting-values-with-units.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";

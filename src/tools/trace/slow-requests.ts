@@ -10,7 +10,7 @@ import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { SEE_CHECK } from "../../client/cluster/connection-error-messages.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { grantAdvice, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/command-result.js";

@@ -9,7 +9,7 @@ import { describeTransactions, writeAbortMarker } from "../../client/admin/trans
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { rejectionIn, Retriable, UserError } from "../../client/cluster/errors.js";
 import { CHECK_ADVICE } from "../../client/cluster/connection-error-messages.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Ask } from "../common/prompts-and-progress.js";
@@ -93,15 +93,19 @@ async function requireAllIdsVisible(client: KafkaClient, where: string): Promise
 
 export async function abortHanging(
   client: KafkaClient,
-  place: TopicPartition,
+  topicPartition: TopicPartition,
   startOffset: number,
   ask: Ask,
 ): Promise<CommandResult> {
-  const where = `${partitionKey(place)} from offset ${startOffset}`;
+  const where = `${partitionKey(topicPartition)} from offset ${startOffset}`;
   const find = async (connections: ClusterConnections) => {
-    const partitions = (await partitionsOf(client, place.topic)).filter((one) => one.partition === place.partition);
+    const partitions = (await partitionsOf(client, topicPartition.topic)).filter(
+      (one) => one.partition === topicPartition.partition,
+    );
     if (partitions.length === 0)
-      throw new UserError(`partition ${partitionKey(place)} does not exist or has no leader; see "kontiki status"`);
+      throw new UserError(
+        `partition ${partitionKey(topicPartition)} does not exist or has no leader; see "kontiki status"`,
+      );
     const open = await openTransactions(connections.clients, partitions);
     const one = open.find((other) => other.startOffset === startOffset);
     if (one === undefined) {
@@ -129,12 +133,12 @@ export async function abortHanging(
     const leader = clients.get(found.leader);
     if (leader === undefined)
       throw new Retriable(
-        `broker ${found.leader}, which leads ${partitionKey(place)}, does not respond; ${CHECK_ADVICE}`,
+        `broker ${found.leader}, which leads ${partitionKey(topicPartition)}, does not respond; ${CHECK_ADVICE}`,
       );
     await writeAbortMarker(leader, found, `cannot abort the transaction in ${where}`);
   });
   return {
     text: `aborted the transaction in ${where}`,
-    data: { ...place, startOffset, producerId: found.producerId, aborted: true },
+    data: { ...topicPartition, startOffset, producerId: found.producerId, aborted: true },
   };
 }

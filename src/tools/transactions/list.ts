@@ -6,7 +6,7 @@ import { timeText } from "../../platform/format/times.js";
 import { isOpen, type TransactionDescription, type TransactionFilters } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/command-result.js";
 import { describeTransactions, findTransaction, listTransactions } from "./query-coordinators.js";

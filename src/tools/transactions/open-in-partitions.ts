@@ -9,7 +9,7 @@ import { isOpen } from "../../client/admin/transactions.js";
 import type { ClusterConnections, LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { describeTransactions, listTransactions } from "./query-coordinators.js";
 
@@ -63,7 +63,7 @@ export async function hangingTransactions(
   if (offline !== null) throw new Retriable(offline);
   const known = new Set(
     (await describeTransactions(clients, theirs.filter(isOpen))).flatMap((one) =>
-      one.partitions.map((place) => `${one.producerId} ${partitionKey(place)}`),
+      one.partitions.map((topicPartition) => `${one.producerId} ${partitionKey(topicPartition)}`),
     ),
   );
   // Both the old and the new coordinator may have omitted a transaction.
@@ -71,8 +71,8 @@ export async function hangingTransactions(
   const suspects = new Map(
     before.filter((one) => !known.has(`${one.producerId} ${partitionKey(one)}`)).map((one) => [keyOf(one), one]),
   );
-  const places = new Map([...suspects.values()].map((one) => [partitionKey(one), one]));
-  const after = await openTransactions(clients, [...places.values()]);
+  const topicPartitions = new Map([...suspects.values()].map((one) => [partitionKey(one), one]));
+  const after = await openTransactions(clients, [...topicPartitions.values()]);
   return after.filter((one) => suspects.has(keyOf(one)));
 }
 

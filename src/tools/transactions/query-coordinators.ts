@@ -16,7 +16,7 @@ import {
 import { isRejectedWith, Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { errorOf } from "../../client/cluster/error-responses.js";
 
 const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort";

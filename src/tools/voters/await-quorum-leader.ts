@@ -3,7 +3,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/stable-error-message-phrases.js";
 import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
-import { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export type QuorumStatus =
   | { readonly kind: "led"; readonly quorum: Quorum }

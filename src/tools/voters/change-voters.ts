@@ -4,7 +4,7 @@ import { NO_UUID, uuid } from "../../platform/base/branded-id-types.js";
 import { addRaftVoter, type Quorum, removeRaftVoter } from "../../client/admin/quorum.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/command-result.js";
 import { askQuorum } from "./await-quorum-leader.js";

@@ -1,7 +1,7 @@
 /** `kontiki voters list`: voters and learners, the state of each, and what to do about it. */
 import { table } from "../../platform/base/terminal-table.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type CommandResult, UNHEALTHY } from "../common/command-result.js";
 import { waitForElection } from "./await-quorum-leader.js";
 import { activityText, describeMembers, summarize, tolerableFailures } from "./voter-and-learner-status.js";

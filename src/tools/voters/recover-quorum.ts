@@ -3,7 +3,7 @@
  * its node the only voter.
  */
 import { thousands } from "../../platform/base/plurals.js";
-import type { World } from "../../platform/world/side-effects-interface.js";
+import type { World } from "../../platform/world/world.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
 import type { Ask } from "../common/prompts-and-progress.js";

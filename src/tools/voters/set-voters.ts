@@ -11,7 +11,7 @@ import { addRaftVoter, removeRaftVoter } from "../../client/admin/quorum.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/command-result.js";
 import { askQuorum, type QuorumStatus } from "./await-quorum-leader.js";
@@ -34,7 +34,7 @@ type VoterStep =
 const GONE_MS = 10_000;
 /** A learner without contact for this long is assumed to have been stopped. */
 const LEAVING_MS = 1_500;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const ADD_MS = 10_000;
 
 /** @param forgotten the directory ids of learners that this command has removed; any that reappears is running */
@@ -70,7 +70,7 @@ export function nextVoterStep(
   const leaving = learners.filter(
     (one) => !wanted.includes(one.id) && (one.silentMs ?? Infinity) > LEAVING_MS && !forgotten.has(one.directory),
   );
-  const gone = leaving.find((one) => (one.silentMs ?? Infinity) > GONE_MS + LOOK_MS);
+  const gone = leaving.find((one) => (one.silentMs ?? Infinity) > GONE_MS + POLL_MS);
   if (gone !== undefined) return { do: "forget", member: gone };
   return leaving.length > 0
     ? { do: "wait", why: "recently stopped nodes to time out, so that they can be removed" }
@@ -161,7 +161,7 @@ async function changeVoters(
         ({ id, role, state }) => role === "learner" && !wanted.includes(id) && state !== "gone",
       );
       if (!others || clock.nowMs() - begunMs > 2 * LEAVING_MS) return resultOf(members, wanted);
-      await clock.sleep(LOOK_MS); // a node that was just stopped still appears to be running
+      await clock.sleep(POLL_MS); // a node that was just stopped still appears to be running
       continue;
     }
     if (clock.nowMs() >= untilMs) {
@@ -172,7 +172,7 @@ async function changeVoters(
     }
     if (step.do === "wait") {
       show(response.kind === "led" ? `waiting for ${step.why}${adviceFor(members, wanted)}` : step.why);
-      await clock.sleep(LOOK_MS);
+      await clock.sleep(POLL_MS);
       continue;
     }
     show(
@@ -190,7 +190,7 @@ async function changeVoters(
     if (!PASSING.has(changed.error)) throw rejectionOf(`node ${step.member.id}`, changed);
     if (hasFailed(changed)) {
       if (changed.message !== null) show(changed.message);
-      await clock.sleep(LOOK_MS);
+      await clock.sleep(POLL_MS);
     }
   }
 }

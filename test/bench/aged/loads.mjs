@@ -4,7 +4,7 @@ import { endOf } from "../lib/raw-client.mjs";
 import { built, Client, MIB, range, sum, until } from "./client.mjs";
 import { BATCH_BYTES } from "./logs.mjs";
 
-const { buildBatch } = built("protocol/records/batch-builder.js");
+const { buildBatch } = built("protocol/records/build-batch.js");
 
 export const WIDE_PARTITIONS = 50;
 const CONNECTIONS = 32;

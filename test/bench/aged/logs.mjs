@@ -18,7 +18,7 @@ import {
 import { join } from "node:path";
 import { built, range } from "./client.mjs";
 
-const { buildBatch } = built("protocol/records/batch-builder.js");
+const { buildBatch } = built("protocol/records/build-batch.js");
 
 const VALUE = randomBytes(4130);
 const batchAt = (baseOffset, timestamp) =>

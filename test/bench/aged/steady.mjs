@@ -7,7 +7,7 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { sleep } from "../lib/processes.mjs";
 import { built, checked, Client, range, sum, until } from "./client.mjs";
 
-const { buildBatch } = built("protocol/records/batch-builder.js");
+const { buildBatch } = built("protocol/records/build-batch.js");
 const { isIntact, readBatchHeader, splitBatches } = built("protocol/records/batch.js");
 const { RecordCursor, recordsSection } = built("protocol/records/record-reader.js");
 

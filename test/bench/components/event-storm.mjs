@@ -8,10 +8,10 @@ const brokers = require("../../../dist/controller/coordination/decide/broker-lif
 const { START } = require("../../../dist/controller/coordination/decide/partition-change.js");
 const { decideCreateTopics } = require("../../../dist/controller/coordination/decide/topics.js");
 const { noteMetadata } = require("../../../dist/controller/coordination/events/events-from-metadata-changes.js");
-const { ChangeLog } = require("../../../dist/controller/metadata/image-diff.js");
+const { ChangeLog } = require("../../../dist/controller/metadata/change-log.js");
 const { ClusterImage } = require("../../../dist/controller/metadata/image-implementation.js");
 const { replay } = require("../../../dist/controller/metadata/replay.js");
-const { EventRing } = require("../../../dist/platform/world/recent-events-buffer.js");
+const { EventRing } = require("../../../dist/platform/world/event-ring.js");
 
 const PARTITIONS = 100_000;
 const BLOCK = 1_500;

@@ -11,7 +11,7 @@ import "../arguments.mjs";
 const require = createRequire(import.meta.url);
 const { makeWorld } = require("../../../dist/platform/host/create-real-world.js");
 const { openLog } = require("../../../dist/platform/host/logging/logger.js");
-const { RpcHub } = require("../../../dist/platform/host/rpc/stream-router.js");
+const { RpcHub } = require("../../../dist/platform/host/rpc/rpc-hub.js");
 const { startQuorum } = require("../../../dist/controller/raft/quorum-implementation.js");
 const { MetadataMachine } = require("../../../dist/controller/quorum/metadata-state-machine.js");
 const { walkPartitions } = require("../../../dist/controller/coordination/lifecycle/batched-partition-updates.js");

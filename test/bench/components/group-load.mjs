@@ -10,13 +10,13 @@ import { join } from "node:path";
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
 const { offset, epoch, uuid } = ours("platform/base/branded-id-types.js");
-const { GroupCoordinatorShard } = ours("broker/groups/offsets-partition-coordinator.js");
+const { GroupCoordinatorShard } = ours("broker/groups/group-coordinator-shard.js");
 const { Slices } = ours("platform/world/time-slices.js");
 const { offsetRecord } = ours("broker/groups/group-records.js");
 const { AbortedData } = ours("broker/log/compact/batch-filter.js");
-const { Compactor } = ours("broker/log/compact/index-and-rewrite-batches.js");
-const { CoordinatorContext } = ours("broker/shards/coordinator-partition-runner.js");
-const { buildBatch } = ours("protocol/records/batch-builder.js");
+const { Compactor } = ours("broker/log/compact/chunk-compactor.js");
+const { CoordinatorContext } = ours("broker/shards/coordinator-context.js");
+const { buildBatch } = ours("protocol/records/build-batch.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
 
 const COMMITS = 1_000_000;

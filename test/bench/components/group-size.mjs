@@ -8,7 +8,7 @@ import "../arguments.mjs";
 
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
-const { GroupCoordinatorShard } = ours("broker/groups/offsets-partition-coordinator.js");
+const { GroupCoordinatorShard } = ours("broker/groups/group-coordinator-shard.js");
 
 const MEMBERS = Number(process.argv[2] ?? 10_000);
 const METADATA = Buffer.concat([Buffer.from([0, 1, 0, 0, 0, 1, 0, 6]), Buffer.from("orders"), Buffer.alloc(8, 255)]);

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import "../arguments.mjs";
 
 const load = createRequire(import.meta.url);
-const { HostMeter } = load("../../../dist/platform/host/metrics/scrape-collector.js");
+const { HostMeter } = load("../../../dist/platform/host/metrics/host-meter.js");
 const { prometheusText } = load("../../../dist/platform/host/metrics/prometheus.js");
 const { observePartitions } = load("../../../dist/node/metrics/partition-metrics.js");
 

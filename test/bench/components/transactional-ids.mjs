@@ -11,12 +11,12 @@ const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
 const { offset, epoch } = ours("platform/base/branded-id-types.js");
 const { Slices } = ours("platform/world/time-slices.js");
-const { buildBatch } = ours("protocol/records/batch-builder.js");
+const { buildBatch } = ours("protocol/records/build-batch.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
-const { CoordinatorContext } = ours("broker/shards/coordinator-partition-runner.js");
+const { CoordinatorContext } = ours("broker/shards/coordinator-context.js");
 const { matches } = ours("broker/transactions/requests.js");
 const { transactionRecord } = ours("broker/transactions/transaction-records.js");
-const { TransactionShard } = ours("broker/transactions/state-topic-partition-coordinator.js");
+const { TransactionShard } = ours("broker/transactions/transaction-shard.js");
 
 const IDS = Number(process.argv[2] ?? 1_000_000);
 const READ_BYTES = 1024 * 1024;

@@ -84,7 +84,7 @@ async function main() {
   const require = createRequire(import.meta.url);
   const { makeWorld } = require("../../../dist/platform/host/create-real-world.js");
   const { openLog } = require("../../../dist/platform/host/logging/logger.js");
-  const { RpcHub } = require("../../../dist/platform/host/rpc/stream-router.js");
+  const { RpcHub } = require("../../../dist/platform/host/rpc/rpc-hub.js");
   const folder = mkdtempSync(join(tmpdir(), "kontiki-handshakes-"));
   const [keyFile, file] = [join(folder, "key"), join(folder, "certificate")];
   const made = [

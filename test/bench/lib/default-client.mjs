@@ -7,7 +7,7 @@ import { Link } from "./raw-client.mjs";
 const require = createRequire(import.meta.url);
 const { crc32c } = require(join(DIST, "platform/base/crc32c.js"));
 const { CHECKSUM_FROM, FIELD_AT, readBatchHeader, splitBatches } = require(join(DIST, "protocol/records/batch.js"));
-const { buildBatch } = require(join(DIST, "protocol/records/batch-builder.js"));
+const { buildBatch } = require(join(DIST, "protocol/records/build-batch.js"));
 const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/wire/messages/00-produce.js"));
 const { FetchRequest, FetchResponse } = require(join(DIST, "protocol/wire/messages/01-fetch.js"));
 const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/wire/messages/03-metadata.js"));

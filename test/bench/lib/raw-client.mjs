@@ -7,7 +7,7 @@ import { DIST, sleep } from "./processes.mjs";
 
 const require = createRequire(import.meta.url);
 const { encodeRequestFrame, decodeResponse, FrameSplitter } = require(join(DIST, "protocol/wire/frame.js"));
-const { buildBatch } = require(join(DIST, "protocol/records/batch-builder.js"));
+const { buildBatch } = require(join(DIST, "protocol/records/build-batch.js"));
 const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/wire/messages/03-metadata.js"));
 const { CreateTopicsRequest, CreateTopicsResponse } = require(join(DIST, "protocol/wire/messages/19-create-topics.js"));
 const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/wire/messages/00-produce.js"));

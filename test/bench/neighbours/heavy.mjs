@@ -11,7 +11,7 @@ import { oneRecord } from "../aged/loads.mjs";
 import { sleep } from "../lib/processes.mjs";
 import { Connection, fetchRepeatedly } from "./connections.mjs";
 
-const { buildBatch } = built("protocol/records/batch-builder.js");
+const { buildBatch } = built("protocol/records/build-batch.js");
 
 const BACKOFF_MS = 200;
 /** A smaller fetch response has only headers. */

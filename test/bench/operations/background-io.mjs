@@ -15,7 +15,7 @@ import { DIST, Nodes, sleep } from "../lib/processes.mjs";
 import { makeBatch, RawClient } from "../lib/raw-client.mjs";
 import { until } from "../../wait.mjs";
 
-const { buildBatch } = createRequire(import.meta.url)(join(DIST, "protocol/records/batch-builder.js"));
+const { buildBatch } = createRequire(import.meta.url)(join(DIST, "protocol/records/build-batch.js"));
 const { values: options } = parseArgs({
   options: { mib: { type: "string", default: "512" }, against: { type: "string" } },
 });

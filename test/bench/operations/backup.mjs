@@ -19,7 +19,7 @@ const { withCluster } = require("cli/run-cluster-command.js");
 const { fetchCommitted } = require("tools/copy/fetch-and-append-requests.js");
 const { AbortedRecords } = require("protocol/records/aborted-records.js");
 const { readBatchHeader, splitBatches } = require("protocol/records/batch.js");
-const { buildBatch } = require("protocol/records/batch-builder.js");
+const { buildBatch } = require("protocol/records/build-batch.js");
 const { eachRecord } = require("protocol/records/record-reader.js");
 
 const { values: options } = parseArgs({

@@ -2,14 +2,14 @@
 //   npm run bench -- console-records HOST:PORT [partitions] [records] [records per batch] [codec]
 // It creates a topic in that cluster, and deletes it again.
 import "../arguments.mjs";
-import { KafkaClient } from "../../../dist/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../dist/client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../../dist/client/cluster/topic-leaders.js";
 import { createTopic, deleteTopic } from "../../../dist/tools/cluster/topics.js";
 import { addresses } from "../../../dist/tools/common/parse-option-values.js";
-import { recordsStep } from "../../../dist/tools/console-views/record-browser.js";
+import { recordsStep } from "../../../dist/tools/console-views/records-step.js";
 import { makeClientWorld } from "../../../dist/platform/host/client-library-runtime.js";
 import { ProduceRequest, ProduceResponse } from "../../../dist/protocol/wire/messages/00-produce.js";
-import { buildBatch } from "../../../dist/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../dist/protocol/records/build-batch.js";
 import { initCodecs } from "../../../dist/protocol/records/compression-codecs.js";
 
 const [bootstrap, ...words] = process.argv.slice(2);

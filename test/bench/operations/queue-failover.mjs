@@ -14,7 +14,7 @@ import { until as pollUntil } from "../../wait.mjs";
 
 const load = (file) => createRequire(import.meta.url)(join(DIST, file));
 const { openQueue } = load("queue.js");
-const { buildBatch } = load("protocol/records/batch-builder.js");
+const { buildBatch } = load("protocol/records/build-batch.js");
 const { ProduceRequest, ProduceResponse } = load("protocol/wire/messages/00-produce.js");
 const { MetadataRequest, MetadataResponse } = load("protocol/wire/messages/03-metadata.js");
 const { FindCoordinatorRequest, FindCoordinatorResponse } = load("protocol/wire/messages/10-find-coordinator.js");

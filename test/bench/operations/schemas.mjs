@@ -13,7 +13,7 @@ import { makeBatch, RawClient } from "../lib/raw-client.mjs";
 
 const require = createRequire(import.meta.url);
 const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
-const { buildBatch } = require(join(DIST, "protocol/records/batch-builder.js"));
+const { buildBatch } = require(join(DIST, "protocol/records/build-batch.js"));
 
 const GOALS = { loadMs: 2_000, loadMb: 150, lookups: 5_000 };
 const VERSIONS_PER_SUBJECT = 10;

@@ -7,7 +7,7 @@ import { sleep } from "../lib/processes.mjs";
 
 const { crc32c } = built("platform/base/crc32c.js");
 const { CHECKSUM_FROM, FIELD_AT } = built("protocol/records/batch.js");
-const { buildBatch } = built("protocol/records/batch-builder.js");
+const { buildBatch } = built("protocol/records/build-batch.js");
 
 const IN_FLIGHT = 5;
 const VALUES = range(60).map(() => randomBytes(1024));

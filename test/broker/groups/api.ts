@@ -74,7 +74,7 @@ import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
 } from "../../../src/protocol/wire/messages/92-delete-share-group-offsets.js";
-import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message.js";
 import { expectKnownErrors } from "../server/error-table.js";
 import { NO_AUDIT, requestContext } from "../server/request-context.js";
 

@@ -1,6 +1,6 @@
 /** What must not happen when the coordinator changes, or when its log is unwilling. */
 import { describe, expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { endMarker } from "../../protocol/records/control-batches.js";
 import { offsetRecord } from "../../../src/broker/groups/group-records.js";

@@ -5,7 +5,7 @@ import {
   CAUSES_MAX,
   REBALANCES_MAX,
   type Rebalance,
-} from "../../../src/broker/groups/history/rebalance-history.js";
+} from "../../../src/broker/groups/history/group-history.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import { assign, Consumer, stable } from "./consumer.js";
 import * as share from "./share/member.js";

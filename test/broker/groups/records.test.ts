@@ -5,7 +5,7 @@ import { NO_ASSIGNMENT } from "../../../src/broker/groups/consumer/group.js";
 import { assignmentOf } from "../../../src/broker/groups/consumer/reconcile.js";
 import { MODERN_KINDS } from "../../../src/broker/groups/server-assigned/group-type-registry.js";
 import { groupRecord, offsetRecord } from "../../../src/broker/groups/group-records.js";
-import { GroupCoordinatorShard } from "../../../src/broker/groups/offsets-partition-coordinator.js";
+import { GroupCoordinatorShard } from "../../../src/broker/groups/group-coordinator-shard.js";
 import { BEFORE_TRANSACTIONS } from "../../../src/broker/groups/offset-table.js";
 import { coordinatorPartition, javaHash } from "../../../src/protocol/wire/partitioning-hashes.js";
 import { onLoaded } from "../../../src/broker/groups/classic/heartbeat-leave-and-timeout.js";

@@ -5,7 +5,7 @@ import { GroupCoordinator } from "../../../src/broker/groups/coordinator.js";
 import type { ImageChanges, MetadataImage, TopicImage } from "../../../src/controller/metadata/image-interfaces.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
-import type { LeaderLog } from "../../../src/broker/replication/leader/coordinator-leader-log.js";
+import type { LeaderLog } from "../../../src/broker/replication/leader/led-partition-log.js";
 import type { CoordinatorReplicas } from "../../../src/broker/shards/coordinator-runtime.js";
 import { GroupApi, type Asking } from "./api.js";
 import { MemoryPersister } from "./share/memory-persister.js";

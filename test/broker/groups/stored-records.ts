@@ -1,7 +1,7 @@
 /** Records as a coordinator reads them, made of a key and a value. */
 import { decodeGroupRecord, type GroupRecord } from "../../../src/broker/groups/group-records.js";
 import { OffsetRecords, type OffsetRecord } from "../../../src/broker/groups/offset-record-parser.js";
-import { StoredRecord } from "../../../src/broker/shards/coordinator-state-machine-interfaces.js";
+import { StoredRecord } from "../../../src/broker/shards/coordinator-shard.js";
 
 export function storedRecord(key: Uint8Array, value: Uint8Array | null, offset = -1): StoredRecord {
   const bytes = Buffer.concat([key, value ?? Buffer.alloc(0)]);

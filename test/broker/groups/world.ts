@@ -1,16 +1,16 @@
 /** Time that moves when the test says so, in Worlds from a seed, and a partition whose high watermark and leaders the test decides. */
 import { epoch, offset, type Offset } from "../../../src/platform/base/branded-id-types.js";
 import { OFFSETS_TOPIC } from "../../../src/broker/groups/offsets-topic.js";
-import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../src/broker/log/producers/producer-state-manager.js";
 import { LogError } from "../../../src/broker/log/partition-log.js";
 import { readMarker } from "../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader, stampBase } from "../../../src/protocol/records/batch.js";
 import { buildMarker } from "../../../src/protocol/records/control-records.js";
-import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/leader/coordinator-leader-log.js";
+import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/leader/led-partition-log.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 
@@ -51,7 +51,7 @@ export class Partition {
   auto = true;
   /** The coordinator of transactions. */
   verifier: TransactionVerifier = { verify: () => Promise.resolve("NONE") };
-  #producers = new Producers();
+  #producers = new ProducerStateManager();
   #leadership: {
     readonly waits: { readonly end: number; readonly done: (committed: boolean) => void }[];
     leading: boolean;
@@ -109,7 +109,7 @@ export class Partition {
 
   beginLeadership(): LeaderLog {
     this.endLeadership();
-    this.#producers = new Producers();
+    this.#producers = new ProducerStateManager();
     for (const { bytes } of this.batches) this.#apply(bytes);
     const leadership = { waits: [] as { end: number; done: (committed: boolean) => void }[], leading: true };
     this.#leadership = leadership;
@@ -179,7 +179,7 @@ export class Partition {
       appendEnd(end) {
         const error = refusal();
         if (error !== null) return { ok: false, error };
-        const verdict = partition.#producers.judgeEnd(end);
+        const verdict = partition.#producers.checkEnd(end);
         if (verdict.kind === "refused") return { ok: false, error: verdict.error };
         return append(buildMarker(end, 0), (to) => this.committed(to));
       },

@@ -1,10 +1,10 @@
 /** Each row of the table in sequence-and-epoch-checks.ts, and the precedence between rows. */
 import { expect, test } from "vitest";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
-import type { Producer } from "../../../src/broker/log/producers/producer-state.js";
+import type { Producer } from "../../../src/broker/log/producers/producer-state-manager.js";
 import type { OrderFacts } from "../../../src/broker/log/types.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { orderFactsWith } from "./order-facts.js";
 
 const SEGMENT_BYTES = 1000;

@@ -1,6 +1,6 @@
 /** Compaction encodes a tombstone's timestamp anew, relative to its deadline. */
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";
 

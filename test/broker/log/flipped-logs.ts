@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader, splitBatches, stampBase, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { Incarnation, NOW, openLog, synced, turns } from "./world.js";

@@ -7,7 +7,7 @@ import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { retryWhileExhausted } from "../../../src/platform/world/full-disk.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { contentsOf, History } from "./compact/history.js";

@@ -13,7 +13,7 @@ import {
   writeFirstVote,
 } from "../../../src/controller/raft/store/raft-store.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import * as twoDisks from "./move/two-disks.js";
 import { append, openLog, SETTINGS, TOPIC_ID } from "./world.js";

@@ -6,7 +6,7 @@ import { readIntact } from "../../../src/broker/replication/leader/corrupt-batch
 import type { Replica } from "../../../src/broker/replication/replica.js";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { override } from "../../../src/platform/base/method-override-proxy.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { append, headersOf, Incarnation, NOW, openLog, readAll, recordsOf, synced, turns } from "./world.js";
 

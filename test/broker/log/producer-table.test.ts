@@ -7,10 +7,10 @@ import {
   encodeSnapshot,
   restoreBatches,
 } from "../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../src/broker/log/producers/producer-state-manager.js";
 import { VerificationGuards } from "../../../src/broker/log/producers/verification-guards.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 
 const HEADER = readBatchHeader(buildBatch([{ key: null, value: null, timestamp: 5 }]));
@@ -25,8 +25,8 @@ const header = (i: number) => ({
 });
 
 /** Even producers were last used at 1000, odd ones at 2000. */
-function filled(count: number): Producers {
-  const producers = new Producers();
+function filled(count: number): ProducerStateManager {
+  const producers = new ProducerStateManager();
   for (let i = 0; i < count; i++) producers.apply(header(i), null, 1000 * (1 + (i % 2)));
   return producers;
 }
@@ -40,7 +40,7 @@ test("the oldest of more than 100,000 producers is still deduplicated", () => {
 
 test("loading a snapshot does not renew expiry", () => {
   const before = filled(300);
-  const after = decodeSnapshot(encodeSnapshot(before), 5_000) as Producers;
+  const after = decodeSnapshot(encodeSnapshot(before), 5_000) as ProducerStateManager;
   expect(restoreBatches(after, encodeBatches(before))).toBe(true);
   after.expire(5_000, 4_000);
   expect([...after.entries()]).toEqual([...before.entries()].filter((_, i) => i % 2 === 1));

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { QueuedCopies } from "../../../src/broker/log/append/queued-batch-buffer-pool.js";
+import { BatchBufferPool } from "../../../src/broker/log/append/batch-buffer-pool.js";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 
 const makePool = () => new BufferPool({ keepMaxBytes: 65_536, largestBytes: 8192 });
 
 test("a copy is reused only when all of its batches are written", () => {
-  const [pool, copies] = [makePool(), new QueuedCopies()];
+  const [pool, copies] = [makePool(), new BatchBufferPool()];
   const copy = (end: number) => copies.copy(pool, Buffer.alloc(4096, end), end);
   const [first, second] = [copy(10), copy(20)];
   copies.release(19);
@@ -23,7 +23,7 @@ test.each([
   [8193, false],
 ])("%i bytes are copied; from the pool: %s", (bytes, isPooled) => {
   const [pool, received] = [makePool(), Buffer.alloc(bytes, 1)];
-  const copy = new QueuedCopies().copy(pool, received, 1);
+  const copy = new BatchBufferPool().copy(pool, received, 1);
   received.fill(2);
   expect(Buffer.alloc(bytes, 1).equals(copy)).toBe(true);
   expect(pool.lent(copy)).toBe(isPooled);

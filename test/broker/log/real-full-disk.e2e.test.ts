@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
-import { LogPipe } from "../../../src/platform/host/logging/non-blocking-log-writer.js";
+import { LogPipe } from "../../../src/platform/host/logging/log-pipe.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { createPartitionDirectory } from "../../../src/broker/log/directory/partition-directory.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";

@@ -10,7 +10,7 @@ import {
 } from "../../../src/broker/log/directory/free-space-levels.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { append, headersOf, NOW, openLog, readAll } from "./world.js";
 

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
-import { Coalesced } from "../../../src/platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../../src/platform/base/coalesced-task.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
 import { retiredDirectoryName, isStray, parsePartitionDirName } from "../../../src/broker/log/files/file-names.js";
 import { OffsetIndex } from "../../../src/broker/log/read/offset-index.js";
@@ -12,12 +12,16 @@ import {
   encodeSnapshot,
   restoreBatches,
 } from "../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers, addSequence, firstSequence } from "../../../src/broker/log/producers/producer-state.js";
+import {
+  ProducerStateManager,
+  addSequence,
+  firstSequence,
+} from "../../../src/broker/log/producers/producer-state-manager.js";
 import { deletions, expiredSegments } from "../../../src/broker/log/delete/retention.js";
 import { SyncScheduler, type SyncTarget } from "../../../src/broker/log/append/sync-scheduler.js";
 import { TimeIndex } from "../../../src/broker/log/read/time-index.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
+import { EventRing } from "../../../src/platform/world/event-ring.js";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 import { batch, turns } from "./world.js";
 import { orderFactsWith } from "./order-facts.js";
@@ -50,7 +54,7 @@ function told(
   batches: readonly (readonly [sequence: number, count: number, epoch: number])[],
   refused: number | null = null,
 ): string[] {
-  const producers = new Producers();
+  const producers = new ProducerStateManager();
   let end = 0;
   return batches.map(([sequence, count, epoch]) => {
     const header = sent(sequence, count, epoch, end);
@@ -212,7 +216,7 @@ describe("idempotence", () => {
   });
 
   test("transactional batches need an open transaction, and other batches are rejected during a transaction", () => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     expect(
       decideBatch(sent(0, 1, 0, 0, { transactional: true }), producers, { origin: "client" }, Infinity),
     ).toMatchObject({
@@ -243,14 +247,14 @@ describe("idempotence", () => {
   });
 
   test("a coordinator's batches have no sequence and are not validated", () => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     expect(decideBatch(sent(-1, 1, 0, 0), producers, { origin: "coordinator" }, Infinity).kind).toBe("append");
     producers.apply(sent(-1, 1, 0, 0), null, 0);
     expect(decideBatch(sent(0, 1, 0, 1), producers, { origin: "client" }, Infinity).kind).toBe("append");
   });
 
   test("producers expire after disuse, not while a transaction is open", () => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     producers.apply(sent(0, 1, 0, 0), null, 1000);
     producers.apply(sent(0, 1, 0, 1, { producerId: 6n, transactional: true }), null, 1000);
     producers.expire(1999, 1000);
@@ -260,7 +264,7 @@ describe("idempotence", () => {
   });
 
   test("a marker of an earlier coordinator is rejected, however soon producers expire", () => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     const data = (sequence: number, at: number) => sent(sequence, 1, 0, at, { transactional: true });
     const { producerId, producerEpoch } = data(0, 0);
     const marker = (coordinatorEpoch: number) => ({ producerId, producerEpoch, coordinatorEpoch, commit: true });
@@ -268,7 +272,7 @@ describe("idempotence", () => {
     producers.apply({ ...data(-1, 1), control: true }, marker(3), 0);
     producers.expire(60_000, 3_000);
     producers.apply(data(1, 2), null, 60_000);
-    expect(producers.judgeEnd({ ...marker(2), epochRises: false })).toMatchObject({
+    expect(producers.checkEnd({ ...marker(2), epochRises: false })).toMatchObject({
       error: "TRANSACTION_COORDINATOR_FENCED",
     });
     producers.apply({ ...data(-1, 3), control: true }, marker(3), 60_000);
@@ -277,7 +281,7 @@ describe("idempotence", () => {
   });
 
   test("a producer snapshot restores all five batches, and any corrupt byte is detected", () => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     for (let i = 0; i < 7; i++) producers.apply(sent(i * 2, 2, 1, i * 2), null, 50);
     const snapshot = encodeSnapshot(producers);
     const batches = encodeBatches(producers);
@@ -461,7 +465,7 @@ describe("the sync scheduler", () => {
 test("requests for the same work share the run that begins after them", async () => {
   let runs = 0;
   const ends: (() => void)[] = [];
-  const work = new Coalesced(() => {
+  const work = new CoalescedTask(() => {
     runs++;
     return new Promise<void>((resolve) => void ends.push(() => resolve()));
   });

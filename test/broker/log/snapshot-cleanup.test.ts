@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
-import { snapshotFiles } from "../../../src/broker/log/files/snapshot-and-checkpoint-files.js";
+import { snapshotFiles } from "../../../src/broker/log/files/derived-files.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { append, Incarnation, openLog, synced } from "./world.js";
 

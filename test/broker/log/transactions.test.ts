@@ -12,7 +12,7 @@ import {
   encodeSnapshot,
   restoreBatches,
 } from "../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../src/broker/log/producers/producer-state-manager.js";
 import {
   abortedIn,
   type AbortedTransaction,
@@ -145,7 +145,7 @@ test("batches, markers, last stable offset and aborted transactions match the mo
   fc.assert(
     fc.property(fc.array(action, { minLength: 10, maxLength: 60 }), (actions) => {
       const history = new History();
-      let producers = new Producers();
+      let producers = new ProducerStateManager();
       const index: AbortedTransaction[] = [];
       const guards: VerificationGuard[] = [];
       let highWatermark = 0;
@@ -208,7 +208,7 @@ test("batches, markers, last stable offset and aborted transactions match the mo
           const coordinatorEpoch = Math.max(5, known.coordinatorEpoch) + one.moved;
           const producerEpoch = epoch + (epochRises ? 1 : 0);
           const end = { producerId, producerEpoch, commit, coordinatorEpoch, epochRises };
-          const verdict = producers.judgeEnd(end);
+          const verdict = producers.checkEnd(end);
           const objections = history.objectionsToEnd(end);
           const told = verdict.kind === "refused" ? verdict.error : verdict.kind;
           note(`end: ${told}`);
@@ -219,7 +219,7 @@ test("batches, markers, last stable offset and aborted transactions match the mo
         } else if (one.is === "commit") highWatermark = Math.min(history.end, highWatermark + one.by);
         else {
           const [snapshot, batches] = [encodeSnapshot(producers), encodeBatches(producers)];
-          producers = decodeSnapshot(snapshot, 0) ?? new Producers();
+          producers = decodeSnapshot(snapshot, 0) ?? new ProducerStateManager();
           expect(restoreBatches(producers, batches)).toBe(true);
           history.asked.clear(); // who waits for a coordinator has to ask again
           note("restart");
@@ -274,7 +274,7 @@ test.each([1, 2, 3])("the oldest of hundreds of open transactions is tracked as 
 });
 
 test("an unused verification guard expires, and the oldest guard is evicted at the limit", () => {
-  const producers = new Producers();
+  const producers = new ProducerStateManager();
   const ask = (id: number, nowMs: number) =>
     producers.guards.begin({ producerId: BigInt(id), producerEpoch: 0, epochRises: false }, nowMs);
   const told = (guard: VerificationGuard) => {

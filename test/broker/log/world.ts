@@ -6,16 +6,16 @@ import { epoch, nodeId, offset, uuid, type Offset } from "../../../src/platform/
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
-import { assembleBatch, buildBatch } from "../../../src/protocol/records/batch-builder.js";
-import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
-import { TurnPass } from "../../../src/platform/world/end-of-tick-batching.js";
+import { assembleBatch, buildBatch } from "../../../src/protocol/records/build-batch.js";
+import { EventRing } from "../../../src/platform/world/event-ring.js";
+import { TurnPass } from "../../../src/platform/world/pass.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import type { Logger } from "../../../src/platform/world/logger.js";
 import { COMPACT_JOB, compactJob } from "../../../src/broker/log/compact/compactor-worker-job.js";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/side-effects-interface.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
+import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/world.js";
 import { DiskView, MemoryDisk } from "./memory-disk.js";
 
 export { drawsFrom } from "../../draws.js";
@@ -86,8 +86,9 @@ export class Incarnation {
         yield: () => new Promise((resolve) => setImmediate(resolve)),
       },
       memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
-      slices: new Slices({ nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() }, (promise) =>
-        this.world.own(promise, "sliced work"),
+      slices: new TimeSlices(
+        { nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() },
+        (promise) => this.world.own(promise, "sliced work"),
       ),
       pass: new TurnPass((fn) => this.world.clock.soon(fn)),
       events: new EventRing({ wallMs: () => NOW + this.nowMs }),

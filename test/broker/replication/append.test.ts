@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { afterEach, expect, test, vi } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { LocalReplicas } from "../../../src/broker/replication/local-replicas.js";
 import { HandCluster } from "./brokers.js";
 import { begin, PRODUCER } from "./transactional-clients.js";

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { PartitionTaskQueues } from "../../../src/broker/replication/partition-task-queues.js";
 import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
-import { sessionToken } from "../../../src/controller/metadata/inter-broker-auth-token.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
+import { sessionToken } from "../../../src/controller/metadata/session-token.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "../../../src/broker/replication/follower/replica-handshake.js";
 import { HandCluster } from "./brokers.js";
 

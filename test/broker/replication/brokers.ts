@@ -9,15 +9,15 @@ import type {
   IsrChange,
   IsrOutcome,
 } from "../../../src/controller/coordination/broker-facing-interface.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import { ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { ImageChanges, MetadataImage } from "../../../src/controller/metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
+import { sessionToken, SessionTokenVerifier } from "../../../src/controller/metadata/session-token.js";
 import { handleFetch } from "../../../src/broker/server/api/01-fetch.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import type { FetchResult } from "../../../src/broker/server/fetch/response.js";
@@ -31,18 +31,18 @@ import { ReplicaManager } from "../../../src/broker/replication/replica-manager.
 import { decodeRequestHeader, encodeResponseFrame, FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../src/protocol/wire/messages/18-api-versions.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import type { ProduceOutcome } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
-import { RegisteredSchemas } from "../../../src/broker/schemas/produced-batch-schema-check.js";
+import { ProducedSchemaCheck } from "../../../src/broker/schemas/produced-schema-check.js";
 import type { SchemaRegistry } from "../../../src/broker/schemas/registry-interfaces.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import type { Disk } from "../../../src/platform/world/disk.js";
 import { requestContext } from "../server/request-context.js";
 
@@ -83,7 +83,7 @@ class HandCoordination implements Coordination {
   }
 
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
-    return new TokenChecks().check(this.image, { from, brokerEpoch, to: this.id }, token);
+    return new SessionTokenVerifier().check(this.image, { from, brokerEpoch, to: this.id }, token);
   }
   reportLost(partitions: readonly { readonly topicId: Uuid; readonly partition: number }[]): void {
     this.lost.push(...partitions);
@@ -210,7 +210,7 @@ export class HandCluster {
       defaults: { brokerId: null, given: () => null },
       listener: "PLAINTEXT",
       verifier: { verify: (...asked) => this.verify(...asked) },
-      schemas: new RegisteredSchemas(
+      schemas: new ProducedSchemaCheck(
         world,
         () => this.registry,
         () => false,

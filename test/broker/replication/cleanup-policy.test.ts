@@ -1,7 +1,7 @@
 /** What each cleanup.policy lets go: by time and size, and by DeleteRecords. */
 import { afterEach, expect, test } from "vitest";
 import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
 /** Retention has looked at each log many times by then. */

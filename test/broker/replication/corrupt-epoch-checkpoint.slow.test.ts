@@ -1,6 +1,6 @@
 /** Followers truncate by the leader's epoch checkpoint, so a wrong digit there must not go unnoticed. */
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { range, T0, TieredStage } from "../tier/tiered-stage.js";
 
 const PATH = "/data/t-0/leader-epoch-checkpoint";

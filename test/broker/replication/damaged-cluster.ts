@@ -1,6 +1,6 @@
 /** A cluster in simulated time with one partition, t-0, whose replicas a test loses or damages. */
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import type { StartAt } from "../../../src/tools/common/parse-option-values.js";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DeferredTask } from "../../../src/broker/replication/deferred-task.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 test.each([
   [Number(-(2n ** 63n)), 10],

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
 test("a producer's second batch does not overtake a first one that found the validation queue full", async () => {

@@ -1,13 +1,13 @@
 /** Topics that demand registered schemas, on a simulated broker whose registry the test plays. */
 import { expect, onTestFinished, test } from "vitest";
 import { REMEMBERED_MS } from "../../../src/broker/replication/leader/rejected-sequences.js";
-import { REGISTERED_LIMITS } from "../../../src/broker/schemas/produced-batch-schema-check.js";
-import { buildBatch, type BatchOptions, type NewRecord } from "../../../src/protocol/records/batch-builder.js";
+import { REGISTERED_LIMITS } from "../../../src/broker/schemas/produced-schema-check.js";
+import { buildBatch, type BatchOptions, type NewRecord } from "../../../src/protocol/records/build-batch.js";
 import { SCHEMA_USES_MAX } from "../../../src/protocol/records/batch-schema-ids.js";
 import { isExpensive } from "../../../src/protocol/records/validate-produced-batch.js";
 import { registryError } from "../../../src/protocol/schemas/registry-request-types.js";
 import { writeFramed } from "../../../src/protocol/schemas/schema-id-framing.js";
-import { withAdvice } from "../../../src/tools/records/send-input-in-chunks.js";
+import { withAdvice } from "../../../src/tools/records/chunk-sender.js";
 import { drawsFrom } from "../../draws.js";
 import { HandCluster } from "./brokers.js";
 

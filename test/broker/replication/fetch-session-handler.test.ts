@@ -4,22 +4,22 @@ import type { Coordination } from "../../../src/controller/coordination/broker-f
 import { FetchSessionHandler } from "../../../src/broker/replication/follower/fetch-session-handler.js";
 import { FollowedPartition } from "../../../src/broker/replication/follower/followed-partition.js";
 import type { FollowerThrottle } from "../../../src/broker/replication/throttle.js";
-import { ReplicaSignal } from "../../../src/broker/replication/replica-change-notifier.js";
+import { ReplicaChangeNotifier } from "../../../src/broker/replication/replica-change-notifier.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 const WAIT_MS = 500;
 let nowMs: number;
 /** Bytes that slowed replicas may fetch; Infinity without a throttle. */
 let left: number;
-let signal: ReplicaSignal;
+let signal: ReplicaChangeNotifier;
 let partitions: Map<string, FollowedPartition>;
 let session: FetchSessionHandler;
 
 beforeEach(() => {
   nowMs = 1_000;
   left = Infinity;
-  signal = new ReplicaSignal();
+  signal = new ReplicaChangeNotifier();
   partitions = new Map();
   const throttle = { left: () => left, slowsReplica: () => true, waitMs: () => 100 };
   session = new FetchSessionHandler(

@@ -6,7 +6,7 @@ import type {
   IsrChange,
   IsrOutcome,
 } from "../../../src/controller/coordination/broker-facing-interface.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { IsrProposals } from "../../../src/broker/replication/leader/isr-proposals.js";
 import {
@@ -18,7 +18,7 @@ import {
 } from "../../../src/broker/replication/leader/isr-and-watermark-rules.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
 import { noTraffic } from "../../../src/broker/replication/topic-client-traffic-counters.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const LAG_MS = 1_000;

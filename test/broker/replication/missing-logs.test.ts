@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { epoch, nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { missingLogs } from "../../../src/broker/replication/apply-metadata-to-replicas.js";
+import { missingLogs } from "../../../src/broker/replication/replica-assignments.js";
 
 const US = nodeId(1);
 const OTHER = nodeId(2);

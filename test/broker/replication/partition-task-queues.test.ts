@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PartitionTaskQueues } from "../../../src/broker/replication/partition-task-queues.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 test("of 5,000 logs that are opened together, 49 begin in each turn of the event loop", async () => {
   const perTurn = [0];
@@ -10,7 +10,7 @@ test("of 5,000 logs that are opened together, 49 begin in each turn of the event
   const lanes = new PartitionTaskQueues({
     own,
     clock: { nowMs: () => 0 },
-    slices: new Slices({ nowMs: () => 0, yield: turn }, own),
+    slices: new TimeSlices({ nowMs: () => 0, yield: turn }, own),
   } as unknown as World);
   for (let i = 0; i < 5_000; i++)
     void lanes.run(`topic/${i}`, async () => {

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { ENTRY_BYTES, ID_BYTES, producerMemory } from "../../../src/broker/log/producers/producer-memory.js";
 import { REMEMBERED_MS } from "../../../src/broker/replication/leader/rejected-sequences.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
 const CAPACITY = 200;

@@ -9,10 +9,10 @@ import {
 } from "../../../src/broker/replication/leader/rejected-sequences.js";
 import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/request-types.js";
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { requestContext } from "../server/request-context.js";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
-import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../src/broker/log/producers/producer-state-manager.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { HandCluster } from "./brokers.js";
 import { batchOf } from "./transactional-clients.js";
@@ -220,7 +220,7 @@ function remembering() {
   const requiresRetry = (sequence: number, options: { connectedMs?: number } = {}) => {
     const header = readBatchHeader(batchOf({ sequence, transactional: false }));
     const orderFacts = () => refused.orderFacts(item(sequence), topicId, { since: 0, sinceMs: 0 }, options);
-    return decideBatch(header, new Producers(), { origin: "client", orderFacts }, Infinity).kind === "retry";
+    return decideBatch(header, new ProducerStateManager(), { origin: "client", orderFacts }, Infinity).kind === "retry";
   };
   return { refused, topicId, item, requiresRetry, pass: (ms: number) => (nowMs += ms) };
 }

@@ -1,13 +1,17 @@
 import { expect, test } from "vitest";
-import { ReplicaSignal } from "../../../src/broker/replication/replica-change-notifier.js";
+import { ReplicaChangeNotifier } from "../../../src/broker/replication/replica-change-notifier.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
 
 const replica = (key: string) => ({ key }) as Replica; // all that the signal looks at
 
 /** Notes who was called, in order. */
-function listening(): { readonly signal: ReplicaSignal; readonly called: string[]; hear(name: string): () => void } {
+function listening(): {
+  readonly signal: ReplicaChangeNotifier;
+  readonly called: string[];
+  hear(name: string): () => void;
+} {
   const called: string[] = [];
-  return { signal: new ReplicaSignal(), called, hear: (name) => () => void called.push(name) };
+  return { signal: new ReplicaChangeNotifier(), called, hear: (name) => () => void called.push(name) };
 }
 
 test("partition listeners are called before global listeners, each in subscription order", () => {

@@ -3,7 +3,7 @@
  * records again. The topic's rules must therefore not apply to a retry.
  */
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { T0, TieredStage } from "../tier/tiered-stage.js";
 
 const UNTIERED = { "remote.storage.enable": "false" };

@@ -4,7 +4,7 @@ import { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { decodeSnapshot } from "../../../src/broker/log/producers/producer-snapshot.js";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
 import { unlinkDurably, writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { Incarnation } from "../../../src/testing/simulator/cluster/node.js";
 import { T0, TieredStage } from "../tier/tiered-stage.js";
 

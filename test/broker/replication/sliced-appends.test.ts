@@ -2,15 +2,15 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LogAppender } from "../../../src/broker/log/append/log-appender.js";
 import { LogError } from "../../../src/broker/log/types.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
 const OPTIONS = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
 const BATCHES = 5000;
 const { appendAsFollower } = LogAppender.prototype;
-const { task: makeTask } = Slices.prototype;
+const { task: makeTask } = TimeSlices.prototype;
 const ref = { topic: "t", partition: 0 };
 const batch = (options?: BatchOptions) => buildBatch([{ key: null, value: null, timestamp: 1 }], options);
 const copied = () => Buffer.concat(Array.from({ length: BATCHES }, (_, baseOffset) => batch({ baseOffset })));
@@ -93,9 +93,9 @@ test.each([0, 1, 2])(
 
 test("a follower whose role changes between two pieces discards the rest, and fetches it again later", async () => {
   const { cluster, id } = await withStoppedFollower();
-  const spy = vi.spyOn(Slices.prototype, "task");
+  const spy = vi.spyOn(TimeSlices.prototype, "task");
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: Slices, name) {
+  spy.mockImplementation(function (this: TimeSlices, name) {
     const slice = makeTask.call(this, name);
     if (name !== "appending fetched records") return slice;
     return {

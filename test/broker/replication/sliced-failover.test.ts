@@ -1,6 +1,6 @@
 /** One metadata batch can change the leaders of thousands of partitions. */
 import { expect, onTestFinished, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
 const PARTITIONS = 250;

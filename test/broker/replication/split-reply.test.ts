@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { PartitionReply } from "../../../src/broker/replication/follower/fetch-messages.js";
 import { positionOf, splitReply } from "../../../src/broker/replication/follower/split-reply.js";
 import { splitBatches, stampBase } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 
 /** The smallest slice, whose pieces have 16 batches. */
 const SLICE_STEPS = 1;

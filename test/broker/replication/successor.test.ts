@@ -14,7 +14,7 @@ import {
   updateDrain,
   wantedHandover,
 } from "../../../src/broker/replication/leader/leadership-handover.js";
-import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { withCondition, type ReplicaCondition } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/branded-id-types.js";

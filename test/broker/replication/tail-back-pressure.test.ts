@@ -1,6 +1,6 @@
 /** The leader's side of tail replication, against a follower and a connection that the test controls. */
 import { afterEach, expect, test } from "vitest";
-import { DELIVERY_MIN_BYTES, InFlight } from "../../../src/broker/replication/push-flow-control-window.js";
+import { DELIVERY_MIN_BYTES, PushWindow } from "../../../src/broker/replication/push-window.js";
 import { decodeDelivery } from "../../../src/protocol/wire/internal/tail-replication-frames.js";
 import { HandCluster } from "./brokers.js";
 
@@ -140,7 +140,7 @@ test.each([-1, 0.5, 2, NaN])("a report of the unsent offset %s is not counted an
 
 test("a window that has lost count of a delivery fails an assertion", () => {
   const window = { grantedBytes: 0, usedBytes: 0 };
-  const inFlight = new InFlight(window);
+  const inFlight = new PushWindow(window);
   inFlight.add(1, 1_000);
   window.usedBytes--;
   expect(() => inFlight.release(1)).toThrow("bytes in flight");

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { ProduceOptions } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { HandCluster } from "./brokers.js";

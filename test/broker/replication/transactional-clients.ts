@@ -3,9 +3,9 @@ import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
-import type { Appended } from "../../../src/broker/replication/leader/append.js";
+import type { Appended } from "../../../src/broker/replication/leader/leader-appender.js";
 import type {
   FetchedPartition,
   ProduceOptions,

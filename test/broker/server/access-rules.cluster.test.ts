@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { Json } from "../../protocol/wire/vectors.js";
 import { portOf } from "./client.js";
 import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl/sasl-cluster.js";

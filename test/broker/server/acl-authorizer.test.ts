@@ -1,7 +1,7 @@
 /** The authorizer follows the rules in the metadata, and the audit log tells of whom it refuses. */
 import { describe, expect, test } from "vitest";
 import { AclAuthorizer } from "../../../src/broker/server/acl-authorizer.js";
-import { AuditLog } from "../../../src/broker/server/denied-request-audit-log.js";
+import { AuditLog } from "../../../src/broker/server/audit-log.js";
 import type { Requester } from "../../../src/broker/server/authorizer.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import {
@@ -9,7 +9,7 @@ import {
   ENTRY_MAX_CHARACTERS,
   RULES_MAX,
 } from "../../../src/controller/coordination/decide/security.js";
-import { ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
 import { ANONYMOUS, NODE } from "../../../src/protocol/security/principal.js";
@@ -198,8 +198,8 @@ test("the authorizer keeps no cache of a closed connection, even after a change 
   cluster.authorizer.allows(connection, "read", "topic", "orders");
   connection.principal = ALICE.principal;
   cluster.authorizer.allows(connection, "read", "topic", "orders");
-  expect(connection.verdicts?.among.size).toBe(1);
+  expect(connection.accessCache?.among.size).toBe(1);
   expect(closers).toHaveLength(1);
   closers[0]?.();
-  expect(connection.verdicts?.among.size).toBe(0);
+  expect(connection.accessCache?.among.size).toBe(0);
 });

@@ -1,7 +1,7 @@
 /** What each API asks the authorizer, and what it tells a client that may not: operations, codes and places of refusals are those of Apache Kafka 4.3. */
 import { describe, expect, test } from "vitest";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
 import { epoch, nodeId, NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
 import { FetchSessions } from "../../../src/broker/server/fetch/sessions.js";
@@ -13,7 +13,7 @@ import type { MetadataRecord } from "../../../src/controller/metadata/records.js
 import { replay } from "../../../src/controller/metadata/replay.js";
 import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
-import { joined } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { joined } from "../../../src/protocol/wire/message.js";
 import type { FetchItem, ProduceItem } from "../../../src/broker/replication/request-types.js";
 import { NO_AUDIT, requestContext } from "./request-context.js";
 
@@ -90,7 +90,7 @@ function servicesOf(reached: string[]): BrokerServices {
   const world = {
     clock: { nowMs: () => 0, wallMs: () => 0, after: () => ({ cancel: () => undefined }) },
     random: { below: () => 0, bytes: (count: number) => new Uint8Array(count) },
-    slices: new Slices({ nowMs: () => 0, yield: () => Promise.resolve() }, () => undefined),
+    slices: new TimeSlices({ nowMs: () => 0, yield: () => Promise.resolve() }, () => undefined),
     memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
   };
   const named = (command: { readonly [list: string]: readonly object[] | null | undefined }) =>

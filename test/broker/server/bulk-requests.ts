@@ -1,6 +1,6 @@
 /** Administrators' requests with thousands of items. */
 import { expect } from "vitest";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../../src/protocol/wire/messages/30-create-acls.js";
 import {
   AlterClientQuotasRequest,

@@ -3,7 +3,7 @@ import type { Cluster } from "../../../src/node/in-process-cluster.js";
 import { openLog } from "../../../src/platform/host/logging/logger.js";
 import { NO_RPC } from "../../../src/platform/host/rpc/no-rpc.js";
 import { makeWorld, type HostWorld } from "../../../src/platform/host/create-real-world.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 
 /** A real World for clients, which say nothing to people. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../../src/platform/host/disk/temporary-directories.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
@@ -19,7 +19,7 @@ import {
 } from "../../../src/protocol/wire/messages/10-find-coordinator.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../src/protocol/wire/messages/21-delete-records.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { expectVerdictOfStatus } from "../../tools/console-views/stage.js";
 import { createTopics, withClient } from "./client.js";
 

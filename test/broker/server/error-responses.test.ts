@@ -11,7 +11,7 @@ import { errorResponse } from "../../../src/broker/server/error-responses.js";
 import { APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { decodeResponse, encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
-import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message.js";
 
 interface Line {
   readonly api: number;

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { IGNORE_DYNAMIC } from "../../../src/broker/server/quotas/connection-limit-lockout-prevention.js";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { alterClientQuotas } from "../../../src/client/admin/quotas.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../src/node/in-process-cluster.js";
 import { withClient } from "./client.js";

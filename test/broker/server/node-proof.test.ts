@@ -4,7 +4,7 @@ import { type NodeId, nodeId } from "../../../src/platform/base/branded-id-types
 import { nodeThatShows } from "../../../src/broker/server/peers/node-authentication.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
 import type { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
+import { sessionToken, SessionTokenVerifier } from "../../../src/controller/metadata/session-token.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "../../../src/broker/replication/follower/replica-handshake.js";
 
 const SELF = nodeId(1);
@@ -19,7 +19,7 @@ function coordinationOf(secrets: ReadonlyMap<number, string>) {
   return {
     image,
     checkSessionToken: (from: NodeId, brokerEpoch: bigint, token: string) =>
-      new TokenChecks().check(image, { from, brokerEpoch, to: SELF }, token),
+      new SessionTokenVerifier().check(image, { from, brokerEpoch, to: SELF }, token),
   };
 }
 

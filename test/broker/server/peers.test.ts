@@ -8,7 +8,7 @@ import {
   PeerTransactionVerifier,
 } from "../../../src/broker/server/peers/transaction-verifier.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
-import { PeerMarkers } from "../../../src/broker/server/peers/transaction-marker-sender.js";
+import { TransactionMarkerSender } from "../../../src/broker/server/peers/transaction-marker-sender.js";
 import { PeerLinks, type PeerParts, type Question } from "../../../src/broker/server/peers/peer-links.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
@@ -21,7 +21,7 @@ import { tokenAsVersion } from "../../../src/broker/replication/follower/replica
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import type { Connection, ConnectionEnd } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { SimTime } from "../groups/world.js";
 
 const SELF = nodeId(1);
@@ -80,7 +80,7 @@ test("a connection that dies silently delays markers only for seconds", async ()
   const broker = { epoch: 7n, listeners: [{ name: "INTERNAL", host: "other", port: 1 }] };
   const coordination = { sessionToken: () => "token", image: { broker: () => broker } };
   const links = new PeerLinks(world, { nodeId: SELF, listener: "INTERNAL", coordination } as unknown as PeerParts);
-  const markers = new PeerMarkers(world, links);
+  const markers = new TransactionMarkerSender(world, links);
   const end = { producerId: 1n, producerEpoch: 0, commit: true, coordinatorEpoch: 0, epochRises: false };
 
   const told: string[] = [];

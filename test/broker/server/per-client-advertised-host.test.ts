@@ -8,9 +8,9 @@ const BRIDGE = {
   gateways: ["172.17.0.1", "fd00:0:0:0:0:0:0:1"],
 };
 
-function told(place: Surroundings["place"], from: string, to: string, more = {}): string | null {
+function told(place: Surroundings["kind"], from: string, to: string, more = {}): string | null {
   const connection = { remote: { host: from, port: 50_000 }, local: { host: to, port: 9092 }, ...more };
-  return dialledHost(connection, (ends) => originIn({ ...BRIDGE, place }, ends));
+  return dialledHost(connection, (ends) => originIn({ ...BRIDGE, kind: place }, ends));
 }
 
 test.each([

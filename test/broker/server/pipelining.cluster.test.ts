@@ -14,9 +14,9 @@ import {
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
 import { VALIDATE_JOB } from "../../../src/protocol/records/validation-worker-job.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopics, portOf, withClient } from "./client.js";
 
 const CODECS = ["none", "none", "gzip", "snappy", "lz4"] as const;

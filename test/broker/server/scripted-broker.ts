@@ -6,7 +6,7 @@ import { BrokerListener } from "../../../src/broker/server/broker-listener.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import { RequestTimes } from "../../../src/broker/server/request-latency-histograms.js";
-import { ClientMemory } from "../../../src/broker/server/memory/shared-connection-memory-pool.js";
+import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import type { HandlerResult } from "../../../src/broker/server/reply.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";

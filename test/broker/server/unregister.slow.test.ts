@@ -1,7 +1,7 @@
 /** UnregisterBroker in a cluster of whole nodes: taken by any broker, told by all, and undone by the next start of that node. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import {

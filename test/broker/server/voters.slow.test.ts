@@ -12,7 +12,7 @@ import {
   RemoveRaftVoterResponse,
 } from "../../../src/protocol/wire/messages/81-remove-raft-voter.js";
 import { addVoter, removeVoter } from "../../../src/tools/voters/change-voters.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 
 let cluster: LiveCluster;

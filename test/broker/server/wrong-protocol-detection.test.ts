@@ -5,7 +5,7 @@ import { connect as connectTls } from "node:tls";
 import { afterEach, expect, test } from "vitest";
 import { BrokerListener } from "../../../src/broker/server/broker-listener.js";
 import { foreignProtocolOf } from "../../../src/broker/server/wrong-protocol-detection.js";
-import { ClientMemory } from "../../../src/broker/server/memory/shared-connection-memory-pool.js";
+import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Deadlines } from "../../../src/broker/shards/deadline-timer-heap.js";
+import { DeadlineHeap } from "../../../src/broker/shards/deadline-heap.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../../src/broker/shards/coordinator-runtime.js";
 import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { SLICE_STEPS } from "../../../src/platform/world/time-slices.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { GroupSim } from "../groups/sim.js";
 import { Partition, SimTime } from "../groups/world.js";
 import { turnCounter } from "./turn-counter.js";
@@ -48,7 +48,7 @@ test("fifty shards load with four read buffers and one slice per turn, even afte
 test("deadlines that are due together fire in slices", async () => {
   const time = new SimTime();
   const world = time.world();
-  const deadlines = new Deadlines(world.clock, world);
+  const deadlines = new DeadlineHeap(world.clock, world);
   const fired = turnCounter(world);
   const atMs = world.clock.nowMs() + 10;
   for (let i = 0; i < 5_000; i++) deadlines.at(atMs, fired.count);

@@ -1,4 +1,4 @@
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 /** Counts calls, and the most of them in one turn of the event loop. */
 export function turnCounter(world: World) {

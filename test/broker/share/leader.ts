@@ -19,9 +19,9 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../src/protocol/wire/messages/79-share-acknowledge.js";
-import { joined, type Input, type Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { joined, type Input, type Message } from "../../../src/protocol/wire/message.js";
 import { baseOffsetAt, splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { DeadLetters, DeadRecords } from "../../../src/broker/share/dead-letters/dead-letters.js";
 import { ACKNOWLEDGE_TYPES, type AcknowledgeType } from "../../../src/broker/share/in-flight/acknowledge.js";
 import type {

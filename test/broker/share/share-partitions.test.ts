@@ -1,7 +1,7 @@
 /** Share partitions on real logs in simulated time: locks, waiting, the stored state, leaders that move. */
 import { afterEach, describe, expect, test } from "vitest";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { IDLE_MS } from "../../../src/broker/share/share-partitions.js";
 import { end, send } from "../replication/transactional-clients.js";
 import { ShareCluster } from "./leader.js";

@@ -7,7 +7,7 @@ import type { AdminCommand } from "../../../src/controller/coordination/admin-co
 import { EMPTY_ROW, type TierRow } from "../../../src/controller/metadata/tier-table.js";
 import type { BrokerRole } from "../../../src/node/broker-role.js";
 import { nodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
-import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { BucketRequest } from "../../../src/testing/sim-host/bucket.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { applied } from "../replication/transactional-clients.js";

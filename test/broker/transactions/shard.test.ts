@@ -1,11 +1,11 @@
 /** One partition of the transactions topic and its coordinator: markers follow what is committed, and are followed by what ends the transaction. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { CoordinatorContext } from "../../../src/broker/shards/coordinator-partition-runner.js";
+import { CoordinatorContext } from "../../../src/broker/shards/coordinator-context.js";
 import { begin } from "../../../src/broker/transactions/init-producer-id.js";
 import { end } from "../../../src/broker/transactions/end-transaction.js";
 import { addPartitions } from "../../../src/broker/transactions/add-partitions.js";
-import { TransactionShard } from "../../../src/broker/transactions/state-topic-partition-coordinator.js";
-import type { EndedTransaction } from "../../../src/broker/transactions/markers.js";
+import { TransactionShard } from "../../../src/broker/transactions/transaction-shard.js";
+import type { EndedTransaction } from "../../../src/broker/transactions/marker-writer.js";
 import { Partition, SimTime } from "../groups/world.js";
 
 const ID = "bank";

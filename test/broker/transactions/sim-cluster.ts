@@ -1,5 +1,5 @@
 /** Three nodes in simulated time, a producer that says one thing at a time, and what readers of committed data see in the end. */
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
@@ -19,9 +19,9 @@ import {
   AddPartitionsToTxnResponse,
 } from "../../../src/protocol/wire/messages/24-add-partitions-to-txn.js";
 import { EndTxnRequest, EndTxnResponse } from "../../../src/protocol/wire/messages/26-end-txn.js";
-import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readControlRecord } from "../../../src/protocol/records/control-records.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import { LiveCluster } from "../../node/live-cluster.js";

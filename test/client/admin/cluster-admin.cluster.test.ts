@@ -13,7 +13,7 @@ import {
   describeTopic,
 } from "../../../src/client/admin/topics.js";
 import { alterUserScramCredentials, describeUserScramCredentials } from "../../../src/client/admin/users.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
 import { withClient } from "../../broker/server/client.js";
 

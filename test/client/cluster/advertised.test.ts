@@ -1,7 +1,7 @@
 /** A broker answers at --bootstrap, but none at its advertised address: every command names `kontiki check`, which shows whether a broker is down or its address is wrong. */
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
-import { isRunning, type Look } from "../../../src/tools/cluster/unreachable-broker-liveness.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { isRunning, type LivenessSnapshot } from "../../../src/tools/cluster/unreachable-broker-liveness.js";
 import { listBrokers } from "../../../src/tools/cluster/brokers.js";
 import { check } from "../../../src/tools/cluster/check-connectivity.js";
 import { status } from "../../../src/tools/cluster/status.js";
@@ -125,8 +125,12 @@ test.each([
 });
 
 test("a broker that is no member of the quorum runs if it is listed for longer than its session", () => {
-  const quorum = { kind: "led", quorum: { voters: [], observers: [] } } as unknown as Look["quorum"];
-  const look = (atMs: number, ...listed: readonly number[]): Look => ({ atMs, listed: new Set(listed), quorum });
+  const quorum = { kind: "led", quorum: { voters: [], observers: [] } } as unknown as LivenessSnapshot["quorum"];
+  const look = (atMs: number, ...listed: readonly number[]): LivenessSnapshot => ({
+    atMs,
+    listed: new Set(listed),
+    quorum,
+  });
   expect(isRunning(7, look(0, 7), look(2_900, 7), 3_000)).toBeNull();
   expect(isRunning(7, look(0, 7), look(4_100, 7), 3_000)).toBe(true);
   expect(isRunning(7, look(0, 7), look(3_500), 3_000)).toBe(false);

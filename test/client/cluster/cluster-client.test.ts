@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
 import { commandWording } from "../../../src/cli/connect/error-messages.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable, TopicGone, UserError } from "../../../src/client/cluster/errors.js";
-import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import {

@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { GROUPS, listAtCoordinators } from "../../../src/client/cluster/list-across-coordinators.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import { answering, fakeBroker } from "../../cli/fake-broker.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";

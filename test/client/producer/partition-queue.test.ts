@@ -1,7 +1,7 @@
 /** Batches of one partition as its leader answers them: cut, sent again, and named by lines. */
 import { expect, test } from "vitest";
 import { PartitionQueue, type BatchError } from "../../../src/client/producer/partition-queue.js";
-import { WrittenLines } from "../../../src/tools/records/produced-line-tracker.js";
+import { WrittenLines } from "../../../src/tools/records/written-lines.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 
 const lineOf = (number: number) => ({ number, record: { key: null, value: Buffer.alloc(96), timestamp: 0 } });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { dismissGivenUp } from "../../../src/tools/dead-letters/dismiss.js";
 import { listLetters } from "../../../src/tools/dead-letters/list.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";

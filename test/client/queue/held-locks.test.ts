@@ -4,7 +4,7 @@ import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorCode, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { ShareAcknowledgeResponse } from "../../../src/protocol/wire/messages/79-share-acknowledge.js";
 import { acknowledgementsOf } from "../../../src/client/queue/acknowledgements.js";
-import type { Context } from "../../../src/client/queue/worker-loop-context.js";
+import type { Context } from "../../../src/client/queue/outage-tracker.js";
 import { HeldLocks } from "../../../src/client/queue/held-locks.js";
 import type { RecordView } from "../../../src/protocol/records/record-reader.js";
 

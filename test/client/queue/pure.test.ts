@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQueue, type QueueOptions } from "../../../src/queue.js";
 import { deliveriesOf } from "../../../src/client/queue/extract-acquired-records.js";
-import { demandOf, Pace } from "../../../src/client/queue/prefetch-demand.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { demandOf, ProcessingRate } from "../../../src/client/queue/demand.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 
 const SIZE = 4;
 const batch = fc.record({
@@ -54,7 +54,7 @@ test.each([
 ])("%s", (_, load, wanted) => expect(demandOf(load).wanted).toBe(wanted));
 
 test("fetching ahead grows with quick jobs up to its limit, and ends with one slow job", () => {
-  const pace = new Pace();
+  const pace = new ProcessingRate();
   const after = (jobs: number, tookMs: number) => {
     for (let i = 0; i < jobs; i++) pace.add(tookMs);
     return pace.ahead({ concurrency: 1, prefetch: 100 });

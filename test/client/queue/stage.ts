@@ -7,7 +7,7 @@ import { addSettings } from "../../../src/tools/groups/settings.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { type Job, openQueue, type QueueError, type QueueOptions, type TakeOptions } from "../../../src/queue.js";
 import type { CodecName } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { withClient } from "../../broker/server/client.js";
 
 interface Cluster {

@@ -1,6 +1,6 @@
 /** Pictures show what is known, say it in words too, and make nothing up. */
 import { describe, expect, test } from "vitest";
-import { electionsIn, withLook } from "../../../src/console/drawings/role-history.js";
+import { electionsIn, withLatestView } from "../../../src/console/drawings/role-history.js";
 import { raftLogs } from "../../../src/console/drawings/raft-logs.js";
 import { raftNodes } from "../../../src/console/drawings/raft-nodes.js";
 import { captionsOf } from "../../../src/console/drawings/playback-steps.js";
@@ -136,7 +136,7 @@ describe("over time", () => {
       look(4_000, [span(3_500, "follower", 2)]),
       look(5_000, [span(3_500, "follower", 2)]),
     ];
-    expect(looks.reduce<QuorumView | null>(withLook, null)?.lanes[0]?.spans).toEqual([
+    expect(looks.reduce<QuorumView | null>(withLatestView, null)?.lanes[0]?.spans).toEqual([
       span(5, "leader", 1),
       span(1_000, "unknown"),
       span(2_000, "down"),

@@ -7,7 +7,7 @@ import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
 import { UserError, Retriable } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { withConnections } from "../../../src/client/cluster/cluster-client.js";
 import { CALLS_MAX } from "../../../src/console/server/api.js";
 import { type Call, NotFound, type Routes } from "../../../src/console/server/route-types.js";

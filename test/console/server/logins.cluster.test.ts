@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { deleteUser } from "../../../src/tools/access/users.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import { FAILURES_MAX, LoginLimits } from "../../../src/console/server/login.js";
 import type { Routes } from "../../../src/console/server/route-types.js";

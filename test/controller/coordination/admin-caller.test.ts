@@ -1,7 +1,7 @@
 /** What a client's command meets on its way to the controller is no affair of the client's, as long as nobody has decided. */
 import { expect, test } from "vitest";
 import type { Rejection } from "../../../src/controller/coordination/admin-command-types.js";
-import { AdminCaller } from "../../../src/controller/coordination/calls/admin-command-forwarder.js";
+import { AdminForwarder } from "../../../src/controller/coordination/calls/admin-forwarder.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
@@ -11,7 +11,7 @@ const DEADLINE_MS = 1_000;
 async function command(refusals: readonly ErrorName[]) {
   const simulation = new Simulation({ seed: "admin", text: true, logLevel: "warn" });
   const world = simulation.machine("broker").start().world({ role: "broker" });
-  const caller = new AdminCaller(
+  const caller = new AdminForwarder(
     world,
     () => ClusterImage.empty,
     () => false,

@@ -1,10 +1,10 @@
 /** A broker's session where ZooKeeper numbers the registrations: a response that was on its way when the registration ended counts for nothing. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
-import { CallStream } from "../../../src/controller/coordination/calls/request-multiplexer.js";
+import { RequestMultiplexer } from "../../../src/controller/coordination/calls/request-multiplexer.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import type { Membership, SessionPort } from "../../../src/controller/coordination/broker-membership-interface.js";
-import { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
+import { BrokerSessionClient } from "../../../src/controller/coordination/broker-session-client.js";
 import type {
   BrokerRequest,
   ControllerResponse,
@@ -20,7 +20,7 @@ class Stage {
   readonly requests: { readonly id: number; readonly message: BrokerRequest }[] = [];
   port: SessionPort | null = null;
   epoch: bigint | null = null;
-  readonly session: BrokerSession;
+  readonly session: BrokerSessionClient;
   #receive: (bytes: Uint8Array) => void = () => undefined;
 
   constructor() {
@@ -48,7 +48,7 @@ class Stage {
       inspect: () => ({}),
       report: () => Promise.resolve({ kind: "raft", nodes: [], lanes: [] }),
     };
-    this.session = new BrokerSession(this.world, { nodeId: nodeId(1), leaseMs: 3_000 }, membership);
+    this.session = new BrokerSessionClient(this.world, { nodeId: nodeId(1), leaseMs: 3_000 }, membership);
     this.session.start(new Model().registering(1));
   }
 
@@ -67,7 +67,7 @@ class Stage {
       close: () => undefined,
       send: (bytes: Uint8Array) => this.requests.push(decodeCall<BrokerRequest>(bytes)) > 0,
     };
-    this.port?.connected(new CallStream(this.world, stream, () => undefined));
+    this.port?.connected(new RequestMultiplexer(this.world, stream, () => undefined));
   }
 
   async respond(response: ControllerResponse): Promise<void> {

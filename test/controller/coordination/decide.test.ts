@@ -15,7 +15,7 @@ import {
 } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { START } from "../../../src/controller/coordination/decide/partition-change.js";
-import { place } from "../../../src/controller/coordination/decide/placement.js";
+import { placeReplicas } from "../../../src/controller/coordination/decide/placement.js";
 import {
   decideCreatePartitions,
   decideCreateTopics,
@@ -883,7 +883,7 @@ describe("placement", () => {
         id: nodeId(i),
         rack: racks === 0 ? null : `r${i % racks}`,
       }));
-      const placed = place(brokers, { partitions, replicas, firstPartition: 0 }, (end) => model.below(end));
+      const placed = placeReplicas(brokers, { partitions, replicas, firstPartition: 0 }, (end) => model.below(end));
       const leads = new Array<number>(count).fill(0);
       const holds = new Array<number>(count).fill(0);
       for (const held of placed) {

@@ -8,7 +8,7 @@ import type { AdminCommand } from "../../../src/controller/coordination/admin-co
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import {
   decideFeatureUpgrade,
-  lookAtUpgrade,
+  checkUpgrade,
   olderNodes,
 } from "../../../src/controller/coordination/decide/feature-upgrade.js";
 import { decideUnregister } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
@@ -50,7 +50,7 @@ test("an unregistered broker does not block a feature level upgrade", () => {
 
 test("the feature level rises after the rollback window, which restarts whenever an older build returns", () => {
   const model = old({ 1: DEFAULT_FEATURE_LEVEL, 2: 1 });
-  const look = (since: number | null, nowMs: number) => lookAtUpgrade(model.image, since, nowMs, model.context);
+  const look = (since: number | null, nowMs: number) => checkUpgrade(model.image, since, nowMs, model.context);
   expect(look(null, 5)).toEqual({ readySinceMs: null, records: [] });
   model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   expect(look(null, 10)).toEqual({ readySinceMs: 10, records: [] });
@@ -64,7 +64,7 @@ test("the feature level rises after the rollback window, which restarts whenever
 test("a dynamic cluster setting overrides the rollback window", () => {
   const model = old({ 1: DEFAULT_FEATURE_LEVEL });
   model.commit([{ kind: "config-changed", type: "broker", name: "", changes: [{ name: UNDO, value: "0" }] }]);
-  expect(lookAtUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
+  expect(checkUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
 });
 
 /** The brokers' side, on a controller that decides at once. */

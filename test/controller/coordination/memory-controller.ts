@@ -18,7 +18,7 @@ import type {
   SessionState,
   TopicIdPartition,
 } from "../../../src/controller/coordination/broker-facing-interface.js";
-import { PeerReports } from "../../../src/controller/coordination/peer-health-reports.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import {
   decideRegister,
@@ -41,14 +41,14 @@ import { decideConditions } from "../../../src/controller/coordination/decide/re
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideProducerIds } from "../../../src/controller/coordination/decide/producer-ids.js";
-import { ReportedEnds } from "../../../src/controller/coordination/decide/reported-log-ends.js";
-import { ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { ReportedLogEnds } from "../../../src/controller/coordination/decide/reported-log-ends.js";
+import { ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { ImageChanges } from "../../../src/controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL, type MetadataRecord } from "../../../src/controller/metadata/records.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { sessionToken, TokenChecks } from "../../../src/controller/metadata/inter-broker-auth-token.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import { sessionToken, SessionTokenVerifier } from "../../../src/controller/metadata/session-token.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 type Step = typeof fenceBlock;
 
@@ -57,7 +57,7 @@ const BLOCK_PARTITIONS = 1_000;
 
 export class MemoryController {
   image = ClusterImage.empty;
-  readonly ends = new ReportedEnds();
+  readonly ends = new ReportedLogEnds();
   readonly context: DecideContext;
   readonly #brokers = new Map<NodeId, MemoryCoordination>();
 
@@ -211,7 +211,7 @@ class MemoryCoordination implements Coordination {
   }
 
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
-    return new TokenChecks().check(this.image, { from, brokerEpoch, to: this.id }, token);
+    return new SessionTokenVerifier().check(this.image, { from, brokerEpoch, to: this.id }, token);
   }
 
   reportLost(partitions: readonly TopicIdPartition[]): void {

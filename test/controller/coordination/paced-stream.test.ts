@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { decodeCall, encodeCall, kindOf } from "../../../src/controller/coordination/calls/envelope.js";
-import { PacedStream } from "../../../src/controller/coordination/calls/flow-controlled-stream.js";
+import { PacedStream } from "../../../src/controller/coordination/calls/paced-stream.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 

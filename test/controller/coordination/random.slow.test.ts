@@ -1,6 +1,6 @@
 /** Any sequence of commands keeps the rules of the metadata (docs/concepts/guarantees.md): each image on its own, and each step from one to the next. */
 import { expect, test } from "vitest";
-import { changesBetween, ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { changesBetween, ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { replicationFactor } from "../../../src/controller/metadata/image-interfaces.js";

@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
-import { decideFeatureUpgrade, lookAtUpgrade } from "../../../src/controller/coordination/decide/feature-upgrade.js";
+import { decideFeatureUpgrade, checkUpgrade } from "../../../src/controller/coordination/decide/feature-upgrade.js";
 import { effectiveTopicSettings } from "../../../src/controller/metadata/topic-settings.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { alteration, ENABLE, newTopic, TIERED, TierModel } from "./tier-model.js";
 
 test("only the first tiered topic raises the feature level to 7", () => {
   const model = new TierModel({}, 1);
-  model.commit(lookAtUpgrade(model.image, 0, Infinity, model.context).records);
+  model.commit(checkUpgrade(model.image, 0, Infinity, model.context).records);
   model.do(decideFeatureUpgrade(model.image, 7, model.context));
   model.create("plain", {});
   const [topics, resources] = [[newTopic("a"), newTopic("b")], [alteration("plain", TIERED)]];

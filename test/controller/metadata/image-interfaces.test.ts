@@ -1,11 +1,11 @@
 /** Images as values, in columns, by snapshot and by feed. */
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
-import { changesBetween, ChangeLog } from "../../../src/controller/metadata/image-diff.js";
+import { changesBetween, ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import { ClusterImage, TopicState } from "../../../src/controller/metadata/image-implementation.js";
-import { DirectoryTable } from "../../../src/controller/metadata/directory-id-table.js";
-import { PartitionColumns, type PartitionState } from "../../../src/controller/metadata/packed-partition-table.js";
+import { DirectoryTable } from "../../../src/controller/metadata/directory-table.js";
+import { PackedPartitionTable, type PartitionState } from "../../../src/controller/metadata/packed-partition-table.js";
 import { Publisher, type FeedMessage } from "../../../src/controller/metadata/stream-to-brokers.js";
 import {
   decodeBatch,
@@ -166,7 +166,7 @@ describe("metadata images are immutable values", () => {
         leader: nodeId(1),
       };
       const state = { ...row, leaderEpoch: epoch(0), partitionEpoch: 0, recovering: false };
-      const columns = PartitionColumns.empty.append([{ ...state, directories: dirs }], directories);
+      const columns = PackedPartitionTable.empty.append([{ ...state, directories: dirs }], directories);
       return new TopicState(id("t", 0), "t", columns, directories);
     };
     const [first, second, third, fourth] = [1, 2, 3, 4].map((n) => id("d", n)) as [Uuid, Uuid, Uuid, Uuid];

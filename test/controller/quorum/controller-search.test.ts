@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ControllerSearch } from "../../../src/controller/quorum/controller-search.js";
-import { Reminder } from "../../../src/platform/world/repeating-warning.js";
+import { RepeatingWarning } from "../../../src/platform/world/repeating-warning.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 
 const controllers = [1, 2, 3].map((id) => ({ id: nodeId(id), host: `c${id}`, port: 9093 }));
@@ -62,7 +62,7 @@ test("a persistent problem is logged soon, then at growing intervals, until it i
   const sim = new LiveSimulation();
   const world = sim.world("a");
   const told: number[] = [];
-  const reminder = new Reminder(world.clock, () => told.push(Math.round(sim.nowMs) / 1000));
+  const reminder = new RepeatingWarning(world.clock, () => told.push(Math.round(sim.nowMs) / 1000));
   reminder.begin();
   reminder.begin();
   await sim.sleep(3_600_000);

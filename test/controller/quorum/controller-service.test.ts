@@ -1,8 +1,8 @@
 /** Controllers and brokers together on virtual time: registration, fencing, failover, the feed. */
 import { describe, expect, test } from "vitest";
 import { NO_UUID, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
-import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/raft-mode-broker-membership.js";
-import type { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
+import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
+import type { BrokerSessionClient } from "../../../src/controller/coordination/broker-session-client.js";
 import { ControllerService } from "../../../src/controller/quorum/controller-service.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import {
@@ -24,7 +24,7 @@ const PORT = 9092;
 
 class Broker {
   readonly node: TestNode;
-  readonly client: BrokerSession<QuorumMembership>;
+  readonly client: BrokerSessionClient<QuorumMembership>;
   readonly states: SessionState[] = [];
   readonly seen: bigint[] = [];
 
@@ -34,7 +34,7 @@ class Broker {
     readonly id: NodeId,
     readonly registration: BrokerRegistration,
     host: string,
-    before?: (client: BrokerSession<QuorumMembership>) => void,
+    before?: (client: BrokerSessionClient<QuorumMembership>) => void,
     settings: readonly NodeId[] | null = null,
   ) {
     this.node = cluster.net.node(host);
@@ -617,7 +617,7 @@ describe("a broker with many partitions is fenced and unfenced in blocks", () =>
     again.node.breakStreams();
     await cluster.net.until(() => ledBy(1) === MANY, 2_000, "all are led");
     await cluster.active(again);
-    expect(cluster.controllers[0]?.service.inspect()).toMatchObject({ fencing: [], lanes: 0 });
+    expect(cluster.controllers[0]?.service.inspect()).toMatchObject({ fencing: [], busyBrokers: 0 });
   });
 
   test("after an undetected restart, it is registered only once all its leader epochs have ended", async () => {

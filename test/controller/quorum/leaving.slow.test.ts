@@ -1,9 +1,9 @@
 /** Nodes that leave a cluster on virtual time: one at a time, together, beside a dead one, past a new controller, and beside older builds. */
 import { describe, expect, test } from "vitest";
 import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
-import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/raft-mode-broker-membership.js";
+import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
 import { ControllerShutdown } from "../../../src/controller/coordination/shutdown/controller-shutdown.js";
-import type { BrokerSession } from "../../../src/controller/coordination/broker-session-client.js";
+import type { BrokerSessionClient } from "../../../src/controller/coordination/broker-session-client.js";
 import { ControllerService } from "../../../src/controller/quorum/controller-service.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import { SESSION, type BrokerRequest } from "../../../src/controller/coordination/broker-controller-messages.js";
@@ -20,7 +20,7 @@ const PATIENT = { waitMs: 60_000, moveMs: 5_000 };
 interface Broker {
   readonly id: NodeId;
   readonly node: TestNode;
-  readonly client: BrokerSession<QuorumMembership>;
+  readonly client: BrokerSessionClient<QuorumMembership>;
 }
 
 class Cluster {

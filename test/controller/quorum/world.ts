@@ -6,12 +6,12 @@
  * message is many events, and a port is open or closed as a whole.
  */
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
-import { EventRing } from "../../../src/platform/world/recent-events-buffer.js";
+import { EventRing } from "../../../src/platform/world/event-ring.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 interface Timer {
   readonly atMs: number;
@@ -129,8 +129,9 @@ export class TestNode {
         yield: () => new Promise((resolve) => net.after(this, 0, resolve)),
       },
       memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
-      slices: new Slices({ nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() }, (promise) =>
-        this.world.own(promise, "sliced work"),
+      slices: new TimeSlices(
+        { nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() },
+        (promise) => this.world.own(promise, "sliced work"),
       ),
       pass: { step: never },
       random: {

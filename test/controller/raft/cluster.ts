@@ -3,7 +3,7 @@
  * safety and what follows from them) are checked on what all members did: judged by what was durable and what was sent, never by a member's own claim.
  */
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
-import { Entries } from "../../../src/controller/raft/core/in-memory-log.js";
+import { InMemoryLog } from "../../../src/controller/raft/core/in-memory-log.js";
 import { maySubmit } from "../../../src/controller/raft/core/leader.js";
 import { mayChange } from "../../../src/controller/raft/core/membership.js";
 import {
@@ -16,7 +16,7 @@ import {
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
 import { mayRenew } from "../../../src/controller/raft/core/broker-lease-window.js";
-import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/state.js";
+import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/raft-state.js";
 import {
   encodeMembership,
   everyone,
@@ -170,7 +170,7 @@ export class Cluster {
       disk.base = { index: snapshot.index, term: snapshot.term };
       disk.entries = [];
     }
-    const log = new Entries(disk.base, {
+    const log = new InMemoryLog(disk.base, {
       index: snapshot?.index ?? 0,
       members: snapshot?.members ?? { voters: [], learners: [] },
     });

@@ -3,7 +3,7 @@ import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
 import type { Leadership, Quorum, QuorumConfig, StateMachine } from "../../../src/controller/raft/quorum-interfaces.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { LiveStage } from "../../testing/sim-host/live-stage.js";
 
 /** Remembers the data entries as text. */

@@ -2,8 +2,8 @@
 import { expect, test, vi } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Message } from "../../../src/controller/raft/core/messages.js";
-import { PART_BYTES } from "../../../src/controller/raft/message-fragments.js";
-import { Peers } from "../../../src/controller/raft/peer-connections.js";
+import { PART_BYTES } from "../../../src/controller/raft/envelope-reader.js";
+import { PeerConnections } from "../../../src/controller/raft/peer-connections.js";
 import { memberKey } from "../../../src/controller/raft/types.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";
 import { TestNet } from "../quorum/world.js";
@@ -27,7 +27,7 @@ function member(net: TestNet, host: string, id: number, parts = true) {
     reads: 0,
     parts,
   };
-  const peers = new Peers(node.world, {
+  const peers = new PeerConnections(node.world, {
     hello: () => hello,
     clusterId: () => CLUSTER,
     isExpected: () => true,

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
-import { Peers } from "../../../src/controller/raft/peer-connections.js";
-import { UNDIALED_MS } from "../../../src/controller/raft/leadership-transfer.js";
+import { PeerConnections } from "../../../src/controller/raft/peer-connections.js";
+import { UNDIALED_MS } from "../../../src/controller/raft/choose-successor.js";
 import { describeQuorum } from "../../../src/controller/quorum/voter-administration.js";
 import type { ControllerResponse } from "../../../src/controller/coordination/broker-controller-messages.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
@@ -166,8 +166,13 @@ describe("a quorum of whole nodes", () => {
       if (host !== behind.host) nodes.sim.network.spread([host.name, behind.host.name], 200);
 
     const sent: number[] = [];
-    const { send } = Peers.prototype;
-    const spy = vi.spyOn(Peers.prototype, "send").mockImplementation(function (this: Peers, to, message, sign) {
+    const { send } = PeerConnections.prototype;
+    const spy = vi.spyOn(PeerConnections.prototype, "send").mockImplementation(function (
+      this: PeerConnections,
+      to,
+      message,
+      sign,
+    ) {
       const isLater = message.kind === "snapshot" && message.position > 0; // the first goes again where a second stream takes the place of the one before
       const isLost = isLater && sent.push(message.position) <= lost;
       if (!isLost) send.call(this, to, message, sign);

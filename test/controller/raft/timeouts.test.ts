@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { minLeaderTimeoutMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { mayRenew } from "../../../src/controller/raft/core/broker-lease-window.js";
-import { PART_BYTES } from "../../../src/controller/raft/message-fragments.js";
+import { PART_BYTES } from "../../../src/controller/raft/envelope-reader.js";
 import { Script } from "./transcript.js";
 
 /** The old leader's clock runs at this share of its successor's. */

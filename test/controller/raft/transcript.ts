@@ -1,6 +1,6 @@
 /** A quorum that does only what a script tells it, and prints the whole exchange. */
 import { TIMING, type Event } from "../../../src/controller/raft/core/messages.js";
-import { nextTickMs, type Raft } from "../../../src/controller/raft/core/state.js";
+import { nextTickMs, type Raft } from "../../../src/controller/raft/core/raft-state.js";
 import { memberKey, type Membership } from "../../../src/controller/raft/types.js";
 import { Cluster, member } from "./cluster.js";
 

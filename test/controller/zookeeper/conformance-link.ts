@@ -1,6 +1,6 @@
 /** The way between a client and a server, which a test can cut or hold. */
 import { type Connection, NetworkFault } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import type { Remote } from "../../../src/platform/world/network.js";
 
 export class Link {

@@ -5,7 +5,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { askServer, valuesIn } from "../../../src/testing/lab/four-letter-words.js";
 import type { Remote } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import {
   type ZkResult,
   connectZooKeeper,

@@ -1,7 +1,7 @@
 /** Servers of ours in simulated time, each on a machine of its own, and clients beside them. */
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import {
   startZooKeeperServer,
   type ZooKeeperServer,

@@ -1,5 +1,5 @@
 /** Keeps its session through faults, as a real client does: pings, gives a silent server up, and goes to the next one. */
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { within } from "../../../src/platform/world/promise-timeout.js";
 import { errorOf, OPCODES, XIDS, type ConnectResponse } from "../../../src/controller/zookeeper/wire/messages.js";
 import { TICK_MS, type Ensemble } from "./ensemble.js";

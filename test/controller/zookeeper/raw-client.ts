@@ -1,6 +1,6 @@
 /** A client that does nothing by itself, so that a test sees each message, and in which order they came. */
 import type { Connection } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { JuteReader, JuteWriter } from "../../../src/controller/zookeeper/wire/jute.js";
 import {

@@ -9,7 +9,7 @@ import { fromService, nodeParty, SERVICE } from "../../../src/testing/lab/compar
 import { Cuts, type Party, Relay } from "../../../src/testing/lab/compare/tcp-relay.js";
 import type { FoundZooKeeper } from "../../../src/testing/lab/locate-zookeeper-jars.js";
 import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
-import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-child-process.js";
+import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-server-process.js";
 import { ProcessCluster, until } from "../../e2e/cluster.js";
 import { type HostMaking, hostMaking } from "../../platform/host/making.js";
 import { findRealZooKeeper } from "./real-zookeeper.js";

@@ -7,25 +7,25 @@ import { openLog } from "../../../src/platform/host/logging/logger.js";
 import { type HostWorld, makeWorld } from "../../../src/platform/host/create-real-world.js";
 import type { FinalPosition } from "../../../src/testing/simulator/oracle/client-operation-history.js";
 import type { Partition } from "../../../src/testing/simulator/oracle/client-operation-types.js";
-import { Oracle } from "../../../src/testing/simulator/oracle/client-history-checker.js";
+import { Oracle } from "../../../src/testing/simulator/oracle/oracle.js";
 import type { Allowances } from "../../../src/testing/simulator/oracle/rule-interface.js";
 import type { ClientPlan, TopicPlan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import type { Counts } from "../../../src/testing/simulator/run-types.js";
 import type { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
-import { Admin, adminTopics } from "../../../src/testing/simulator/workload/topic-admin-client.js";
+import { TopicAdmin, adminTopics } from "../../../src/testing/simulator/workload/topic-admin.js";
 import {
   type Actor,
   type ClientProcess,
-  Context,
+  ClientContext,
   type Site,
-} from "../../../src/testing/simulator/workload/shared-client-context.js";
+} from "../../../src/testing/simulator/workload/client-context.js";
 import { FinalReader } from "../../../src/testing/simulator/workload/final-reader.js";
-import { GroupMember } from "../../../src/testing/simulator/workload/classic-group-member.js";
-import { OffsetMonitor } from "../../../src/testing/simulator/workload/committed-offset-poller.js";
+import { ClassicGroupMember } from "../../../src/testing/simulator/workload/classic-group-member.js";
+import { OffsetMonitor } from "../../../src/testing/simulator/workload/offset-monitor.js";
 import { Producer } from "../../../src/testing/simulator/workload/producer.js";
-import { Reader } from "../../../src/testing/simulator/workload/standalone-consumer.js";
+import { StandaloneConsumer } from "../../../src/testing/simulator/workload/standalone-consumer.js";
 import { Reassigner } from "../../../src/testing/simulator/workload/reassigner.js";
-import { Setup } from "../../../src/testing/simulator/workload/topic-setup.js";
+import { TopicSetup } from "../../../src/testing/simulator/workload/topic-setup.js";
 import {
   drawVersions,
   NEWEST,
@@ -134,7 +134,7 @@ interface Client {
 
 export class Clients {
   readonly oracle: Oracle;
-  readonly #context: Context;
+  readonly #context: ClientContext;
   readonly #clients: Client[] = [];
   #closed = false;
 
@@ -144,7 +144,7 @@ export class Clients {
     readonly violate: (rule: string, text: string) => void,
   ) {
     this.oracle = new Oracle({ allowances: TERMS, violate });
-    this.#context = new Context(site, this.oracle);
+    this.#context = new ClientContext(site, this.oracle);
   }
 
   get counts(): Counts {
@@ -153,15 +153,16 @@ export class Clients {
 
   start(isTiered = false): void {
     const topics = isTiered ? TOPICS.map((topic) => ({ ...topic, configs: TIERED })) : TOPICS;
-    this.#add("setup", NEWEST, (body) => new Setup(body, topics));
+    this.#add("setup", NEWEST, (body) => new TopicSetup(body, topics));
     for (const plan of CLIENTS) {
       const versions = drawVersions(this.seeded.fork(plan.name).fork("versions"));
       if (plan.kind === "producer") this.#add(plan.name, versions, (body) => new Producer(body, plan));
-      else if (plan.kind === "reader") this.#add(plan.name, versions, (body) => new Reader(body, plan, KEEP_UP));
-      else if (plan.kind === "admin") this.#add(plan.name, versions, (body) => new Admin(body, plan));
+      else if (plan.kind === "reader")
+        this.#add(plan.name, versions, (body) => new StandaloneConsumer(body, plan, KEEP_UP));
+      else if (plan.kind === "admin") this.#add(plan.name, versions, (body) => new TopicAdmin(body, plan));
       else if (plan.kind === "group")
         for (let i = 1; i <= plan.members; i++)
-          this.#add(`${plan.name}-${i}`, versions, (body) => new GroupMember(body, plan));
+          this.#add(`${plan.name}-${i}`, versions, (body) => new ClassicGroupMember(body, plan));
       else if (plan.kind === "reassigner") this.#add(plan.name, versions, (body) => new Reassigner(body, plan));
       else if (plan.kind === "onlooker") this.#add(plan.name, versions, (body) => new OffsetMonitor(body, plan));
       if (isTiered && plan.kind === "reader")
@@ -170,11 +171,11 @@ export class Clients {
   }
 
   /** A reader that keeps starting over, because the others follow the log end and rarely need the bucket. */
-  #replay(body: ClientProcess, plan: ClientPlan<"reader">): Reader {
+  #replay(body: ClientProcess, plan: ClientPlan<"reader">): StandaloneConsumer {
     body.world.clock.after(body.draws.around(REPLAY_MS), () => {
       if (!this.#context.stopping) body.crash();
     });
-    return new Reader(body, plan, { maxBytes: 200_000, pauseMs: 300 });
+    return new StandaloneConsumer(body, plan, { maxBytes: 200_000, pauseMs: 300 });
   }
 
   /** Nothing new is begun. */
@@ -244,7 +245,7 @@ export class Clients {
 
   #positions(): readonly FinalPosition[] {
     return this.#clients.flatMap(({ actor }) =>
-      actor instanceof Reader
+      actor instanceof StandaloneConsumer
         ? [...actor.fetcher.positions.values()].map(({ partition, at }) => ({
             reader: actor.body.name,
             partition,

@@ -1,7 +1,7 @@
 /** The cluster of a run: five nodes with their network, disks and processes; and what it says of its own health. */
-import { type ClientSecurity, KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { type ClientSecurity, KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import type { Bucket } from "./bucket.js";
 import { within } from "./commands.js";
 import { Disk, type FileSystem } from "./disk.js";

@@ -3,7 +3,7 @@ import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { simulator } from "./plans.mjs";
 
-const { listed, Tally } = simulator("seed-results-tally.js");
+const { listed, Tally } = simulator("seed-tally.js");
 const { BUCKET_KINDS, DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, FILE_DAMAGE_KINDS, STALL_KINDS, SWARM_KINDS } =
   simulator("faults/injector-registry.js");
 export const KINDS = [

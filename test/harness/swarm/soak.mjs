@@ -11,7 +11,7 @@ const COVERING_SEEDS = 200;
 const MUTANTS_SHARE = 0.4; // of the time
 const PROGRESS_EVERY_MS = 30_000;
 
-/** Ends after `minutes`, or once `seeds` full plans count (seed-results-tally.ts). Minimizing comes on top of that. */
+/** Ends after `minutes`, or once `seeds` full plans count (seed-tally.ts). Minimizing comes on top of that. */
 export async function playSoak(players, report, { salt, minutes, seeds, mutants, only, keep, shrinkSeconds }) {
   console.log(`simulator: fresh seeds with --salt ${salt}`);
   const { tally } = report;

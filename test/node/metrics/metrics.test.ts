@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Recent } from "../../../src/platform/base/counter-rate-samples.js";
+import { RateSamples } from "../../../src/platform/base/rate-samples.js";
 import { quantileMs, Times } from "../../../src/broker/server/request-latency-histograms.js";
 import type { GroupSummary } from "../../../src/broker/groups/describe.js";
 import type { MetadataImage } from "../../../src/controller/metadata/image-interfaces.js";
-import type { EndOffsets } from "../../../src/node/metrics/lag-offset-lookup.js";
+import type { EndOffsetCache } from "../../../src/node/metrics/end-offset-cache.js";
 import { observeGroups } from "../../../src/node/metrics/group-metrics.js";
 import { observePartitions } from "../../../src/node/metrics/partition-metrics.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
@@ -25,7 +25,7 @@ test("quantiles of request times are right within a tenth, whatever their size",
 
 test("what came lately is what came since a minute ago, or since it was asked for last", () => {
   let total = 0;
-  const recent = new Recent(0, total);
+  const recent = new RateSamples(0, total);
   const lately = (nowMs: number) => total - recent.before(nowMs, () => total).totals;
   total = 5;
   expect(lately(30_000)).toBe(5);
@@ -120,7 +120,7 @@ test("a partition whose leader gives no answer has no lag, and neither has the s
     { id: "g", members: 2, offsets: offsets(5, 7), uncommitted: [] },
     { id: "h", members: 0, offsets: offsets(12), uncommitted: [] },
   ] as unknown as readonly GroupSummary[];
-  const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 0, end: 9 }]])) } as unknown as EndOffsets;
+  const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 0, end: 9 }]])) } as unknown as EndOffsetCache;
   const samples = await scrapeOf((meter) =>
     observeGroups(meter, { groups: () => groups, ends, byPartition: () => true }),
   );
@@ -148,7 +148,7 @@ test("records that are deleted are no lag, and are counted by themselves where a
     { id: "before", members: 0, offsets: at(4n), uncommitted: [] },
     { id: "behind", members: 0, offsets: at(12n), uncommitted: [] },
   ] as unknown as readonly GroupSummary[];
-  const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 10, end: 13 }]])) } as unknown as EndOffsets;
+  const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 10, end: 13 }]])) } as unknown as EndOffsetCache;
   const samples = await scrapeOf((meter) =>
     observeGroups(meter, { groups: () => groups, ends, byPartition: () => true }),
   );

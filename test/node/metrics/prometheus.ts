@@ -1,5 +1,5 @@
 /** As much of Prometheus as tests need: a scrape, its text format, and which metrics an expression names. */
-import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
+import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 import type { Meter } from "../../../src/platform/world/metrics-interface.js";
 

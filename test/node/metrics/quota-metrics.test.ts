@@ -1,6 +1,6 @@
 /** What dashboards of Kafka's quotas query: these names, with these labels. */
 import { expect, test } from "vitest";
-import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
+import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 import { observeQuotas } from "../../../src/node/metrics/quota-metrics.js";
 import { quotasWith, requestOf, TestClock } from "../../broker/server/quotas/quota-clients.js";

@@ -11,7 +11,7 @@ import { retryRejectedLogin } from "../../../src/client/cluster/retry-rejected-l
 import { loadSettings } from "../../../src/node/load-settings.js";
 import { readAdministrator } from "../../../src/node/security/listener-sasl-settings.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
-import { Users } from "../../../src/protocol/security/sasl/credential-lookup.js";
+import { CredentialLookup } from "../../../src/protocol/security/sasl/credential-lookup.js";
 
 const directory = mkdtempSync(join(tmpdir(), "kontiki-rotation-")).replaceAll("\\", "/");
 const save = (name: string, text: string) => writeFileSync(`${directory}/${name}`, text);
@@ -30,7 +30,7 @@ afterEach(() => vi.unstubAllEnvs());
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const start = () => readAdministrator(loadSettings(`${directory}/node`, {}).settings.of("SASL_SSL"));
-const newUsers = () => new Users(() => new Map(), new Uint8Array(32));
+const newUsers = () => new CredentialLookup(() => new Map(), new Uint8Array(32));
 
 test("a reloaded password has the same credential as after a restart", () => {
   const [administrator, users] = [start(), newUsers()];

@@ -8,7 +8,7 @@ import { brokerUses, nodePortUses } from "../../../src/node/security/certificate
 import { watchCertificates } from "../../../src/node/security/certificate-validity-monitor.js";
 import { pkcs12Job } from "../../../src/platform/host/tls/pkcs12.js";
 import { readSettings } from "../../../src/node/settings.js";
-import type { OffloadParameters, World } from "../../../src/platform/world/side-effects-interface.js";
+import type { OffloadParameters, World } from "../../../src/platform/world/world.js";
 import { Authority, type Identity, pkcs12, type Wanted } from "../../protocol/security/certificates.js";
 
 const directory = mkdtempSync(join(tmpdir(), "kontiki-watch-"));

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { History, latelyMs, noSums, SPANS, spanStartMs } from "../../../src/platform/base/counter-history.js";
+import { CounterHistory, latelyMs, noSums, SPANS, spanStartMs } from "../../../src/platform/base/counter-history.js";
 
 test.each([1, 2, 3, 4, 5])("a history has the sums of what was counted in each step, seed %i", (seed) => {
   let drawn = seed;
   const below = (end: number) => (drawn = (drawn * 48_271) % 0x7fffffff) % end;
-  const history = new History(2);
+  const history = new CounterHistory(2);
   const counted: { atMs: number; column: number; amount: number }[] = [];
   const sum = (column: number, fromMs: number, toMs: number) =>
     counted.reduce(
@@ -29,7 +29,7 @@ test.each([1, 2, 3, 4, 5])("a history has the sums of what was counted in each s
 });
 
 test("after the clock was set back, it begins anew", () => {
-  const history = new History(1);
+  const history = new CounterHistory(1);
   history.add(10_000_000, 0, 5);
   history.add(1_000_000, 0, 2);
   expect(history.lately(1_000_000)).toEqual([2]);

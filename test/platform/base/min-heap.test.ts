@@ -2,12 +2,12 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { backoffMs } from "../../../src/platform/base/backoff.js";
 import { bytesEqual, concatBytes, toHex } from "../../../src/platform/base/bytes.js";
-import { Heap } from "../../../src/platform/base/min-heap.js";
+import { MinHeap } from "../../../src/platform/base/min-heap.js";
 
 test("a heap gives what was pushed in order, whatever comes between", () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.integer(), { nil: "pop" as const })), (acts) => {
-      const heap = new Heap<number>((a, b) => a < b);
+      const heap = new MinHeap<number>((a, b) => a < b);
       let model: number[] = [];
       for (const act of acts) {
         if (act !== "pop") {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Stage, TurnPass } from "../../../src/platform/world/end-of-tick-batching.js";
+import { type Stage, TurnPass } from "../../../src/platform/world/pass.js";
 
 function stage() {
   const planned: (() => void)[] = [];

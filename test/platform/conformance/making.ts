@@ -1,6 +1,6 @@
 /** What a making of the World brings to a conformance suite. The Node making is test/platform/host/making.ts. */
 import { expect } from "vitest";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 
 export interface Making {
   /** A new World. Worlds with the same `disk` name share their files, as a node and its next incarnation do. */

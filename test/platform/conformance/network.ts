@@ -5,7 +5,7 @@ import {
   type Listener,
   NetworkFault,
 } from "../../../src/platform/world/network.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { expectNeverSettled, faultOf, later, type MakeMaking, until, within } from "./making.js";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { later, until } from "./making.js";
 

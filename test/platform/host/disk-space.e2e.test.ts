@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { mayLink } from "../../../src/platform/host/disk/hard-link-precheck.js";
 import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
-import { HostLifetime } from "../../../src/platform/host/process/async-halt-guard.js";
+import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 import { blockBytesByDf, blockBytesOf, space } from "../../../src/platform/host/disk/free-space.js";
 
 const EXT4 = 0xef53;

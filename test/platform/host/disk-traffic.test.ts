@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { DiskGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
+import { DiskFailureGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
 import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
-import type { HostLifetime } from "../../../src/platform/host/process/async-halt-guard.js";
+import type { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 import { hostMaking } from "./making.js";
 
 test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {
@@ -20,7 +20,7 @@ test("one of several log directories uses sendfile too", async () => {
   const making = await hostMaking();
   try {
     const world = await making.world({ disk: "d" });
-    const guarded = new DiskGuard(world, ".", 2, () => undefined).world;
+    const guarded = new DiskFailureGuard(world, ".", 2, () => undefined).world;
     const files = [world, guarded].map(({ disk }) => disk.open("segment", { create: true }));
     expect(files.map((file) => file.region?.(0, 10)?.length)).toEqual([10, 10]);
   } finally {

@@ -1,15 +1,15 @@
 /** A process that can open no file more has a disk that is as good as before. */
 import { describe, expect, test } from "vitest";
 import { diskFault } from "../../../src/platform/host/disk/file-error-mapping.js";
-import { FileDescriptors, openFilesShare } from "../../../src/platform/host/disk/file-descriptor-budget.js";
-import { HostLifetime } from "../../../src/platform/host/process/async-halt-guard.js";
+import { FileDescriptorBudget, openFilesShare } from "../../../src/platform/host/disk/file-descriptor-budget.js";
+import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 
 const failure = (code: string) => Object.assign(new Error(`${code}: it cannot be`), { code });
 
 /** Something that works only when somebody has closed a file `closings` times. */
 function crowdedUntil(closings: number) {
   const life = new HostLifetime(() => undefined);
-  const room = new FileDescriptors(life);
+  const room = new FileDescriptorBudget(life);
   let closed = 0;
   room.onCrowded(() => closed++);
   const act = () => {

@@ -2,7 +2,7 @@ import * as http from "node:http";
 import { expect, test } from "vitest";
 import { type HttpReply, serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
 import { commandOverHttp } from "../../../src/platform/host/http/node-command-client.js";
-import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
+import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { observeProcess, observeThread } from "../../../src/platform/host/metrics/process-metrics.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 

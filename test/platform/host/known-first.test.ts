@@ -4,10 +4,10 @@ import * as net from "node:net";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { connectKnownFirst } from "../../../src/platform/host/network/connect-cached-address.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { DnsCache } from "../../../src/platform/world/dns-cache.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
-import { NO_HANDLERS } from "../../../src/platform/world/rpc-transport-adapter.js";
+import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
 import { faultOf } from "../conformance/making.js";
 import { hostMaking, type HostMaking } from "./making.js";
 
@@ -98,7 +98,7 @@ testWithPods("a node that was found once is dialled within moments while no name
   stopLongTimers();
   const another = await dialler(); // a new channel, as after a connection that broke
   expect([await dial(), await who(port), await another(port)]).toEqual([OLD.address, OLD.address, OLD.address]);
-  const anew = await faultOf(network.connect({ host: "pod", port, timeoutMs: 100, anew: true }));
+  const anew = await faultOf(network.connect({ host: "pod", port, timeoutMs: 100, forceNew: true }));
   expect(anew).toMatchObject({ code: "timed-out" });
 });
 

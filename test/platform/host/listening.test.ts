@@ -3,7 +3,7 @@ import * as os from "node:os";
 import { expect, test } from "vitest";
 import { addressesOf } from "../../../src/platform/host/network/listener-bind-addresses.js";
 import { serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { addressText } from "../../../src/platform/world/host-port-format.js";
 import { hostMaking } from "./making.js";
 

@@ -6,8 +6,8 @@ import type { SyncClass } from "../../../src/platform/host/disk/io-scheduler.js"
 import { type LogSink, openLog } from "../../../src/platform/host/logging/logger.js";
 import type { NetworkOptions } from "../../../src/platform/host/network/network.js";
 import type { Jobs } from "../../../src/platform/host/threads/worker-job-pool.js";
-import type { Carrier } from "../../../src/platform/world/rpc-transport-adapter.js";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { type HostWorld, makeWorld } from "../../../src/platform/host/create-real-world.js";
 import type { Halt } from "../../../src/platform/world/halt-guard.js";
 import type { MakeMaking, Making } from "../conformance/making.js";

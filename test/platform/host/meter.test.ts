@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { HostMeter } from "../../../src/platform/host/metrics/scrape-collector.js";
+import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 import { labelText, SampleList, samples } from "../../../src/platform/world/metrics-interface.js";
 

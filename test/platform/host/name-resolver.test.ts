@@ -2,10 +2,10 @@
 import type { LookupAddress } from "node:dns";
 import { expect, test } from "vitest";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { NoSuchName } from "../../../src/platform/world/network.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
-import { NO_HANDLERS } from "../../../src/platform/world/rpc-transport-adapter.js";
+import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
 import { faultOf } from "../conformance/making.js";
 import { hostMaking } from "./making.js";
 

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { NodeEvents } from "../../../src/platform/host/process/node-log-summarizer.js";
+import { NodeLogSummarizer } from "../../../src/platform/host/process/node-log-summarizer.js";
 import type { EventName } from "../../../src/platform/world/log-event-names.js";
 
 test("events that matter come at once, the same one of many partitions as a number", () => {
   const shown: string[] = [];
   const timers: (() => void)[] = [];
-  const events = new NodeEvents(
+  const events = new NodeLogSummarizer(
     (text) => shown.push(text),
     (_, then) => timers.push(then),
   );
@@ -45,7 +45,7 @@ test("events that matter come at once, the same one of many partitions as a numb
 
 test("moves and votes are told in few words, each in its column, and once", () => {
   const shown: string[] = [];
-  const events = new NodeEvents(
+  const events = new NodeLogSummarizer(
     (text) => shown.push(text),
     () => undefined,
   );
@@ -69,7 +69,7 @@ test("moves and votes are told in few words, each in its column, and once", () =
 
 test("whoever was refused has a line of his own, and new certificates are told", () => {
   const shown: string[] = [];
-  const events = new NodeEvents(
+  const events = new NodeLogSummarizer(
     (text) => shown.push(text),
     () => undefined,
   );
@@ -89,7 +89,7 @@ test("whoever was refused has a line of his own, and new certificates are told",
 
 test("what is wrong with the runtime of all nodes is said once", () => {
   const shown: string[] = [];
-  const events = new NodeEvents(
+  const events = new NodeLogSummarizer(
     (text) => shown.push(text),
     () => undefined,
   );

@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { type ChildProcess, spawn } from "node:child_process";
 import * as path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { later } from "../conformance/making.js";
 import { type Built, buildHost } from "./built.js";
@@ -49,7 +49,7 @@ async function within(work: (making: HostMaking) => Promise<void>): Promise<void
 
 const worldScript = (body: string) => `
 const { makeWorld } = require("./host/create-real-world.js");
-const { RpcHub } = require("./host/rpc/stream-router.js");
+const { RpcHub } = require("./host/rpc/rpc-hub.js");
 const { openLog } = require("./host/logging/logger.js");
 (async () => {
   const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: Number(process.argv[3] ?? 0) } });
@@ -202,7 +202,7 @@ test("disk, rpc and network all work on a pool of one, of four and of sixteen th
       const files = Array.from({ length: 30 }, (_, i) => world.disk.open("pool-" + i, { create: true }));
       for (const file of files) file.writeAt(0, [Buffer.from("x")]);
       await Promise.all(files.flatMap((file) => [file.sync(), file.read(0, new Uint8Array(1)), world.disk.list("."), world.disk.readFile("pool-1")]));
-      console.log("done", require("./host/threads/libuv-pool-limiter.js").threadPoolSize());
+      console.log("done", require("./host/threads/thread-pool-limiter.js").threadPoolSize());
       process.exit(0);
     `),
     );

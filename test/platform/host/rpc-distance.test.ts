@@ -1,6 +1,6 @@
 /** Streams between nodes that are far from each other. */
 import { afterEach, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { FarRelay } from "./far-relay.js";
 import { hostMaking } from "./making.js";
 import { tlsOfNodes } from "./tls-of-nodes.js";

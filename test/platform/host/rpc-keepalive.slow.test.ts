@@ -1,8 +1,8 @@
 /** A gRPC connection ends after silence, but not while data arrives. These tests mostly wait, so they run concurrently. */
 import { test, type TestContext } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import type { RpcSecurity } from "../../../src/platform/host/rpc/mutual-tls-authentication.js";
-import type { RawStream } from "../../../src/platform/world/rpc-transport-adapter.js";
+import type { RawStream } from "../../../src/platform/world/carrier-rpc.js";
 import { FarRelay } from "./far-relay.js";
 import { tlsOfNodes } from "./tls-of-nodes.js";
 

@@ -3,8 +3,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";
 import { streamPair } from "../../../src/platform/host/rpc/in-memory-stream-pair.js";
-import { attachPort } from "../../../src/platform/host/rpc/message-port.js";
-import { type Carrier, NO_HANDLERS, type RawStream } from "../../../src/platform/world/rpc-transport-adapter.js";
+import { attachPort } from "../../../src/platform/host/rpc/port-carrier.js";
+import { type Carrier, NO_HANDLERS, type RawStream } from "../../../src/platform/world/carrier-rpc.js";
 
 const ADDRESS = { host: "127.0.0.1", port: 1 };
 

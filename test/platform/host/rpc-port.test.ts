@@ -1,7 +1,7 @@
 import { MessageChannel, receiveMessageOnPort, type MessagePort } from "node:worker_threads";
 import { afterEach, expect, test, vi } from "vitest";
-import { NO_HANDLERS, type Carrier, type RawStream } from "../../../src/platform/world/rpc-transport-adapter.js";
-import { attachPort } from "../../../src/platform/host/rpc/message-port.js";
+import { NO_HANDLERS, type Carrier, type RawStream } from "../../../src/platform/world/carrier-rpc.js";
+import { attachPort } from "../../../src/platform/host/rpc/port-carrier.js";
 
 const HEARTBEAT = new Uint8Array(50);
 const MIB = new Uint8Array(1024 * 1024);

@@ -2,7 +2,7 @@
 import * as net from "node:net";
 import * as tls from "node:tls";
 import { afterEach, describe, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import type { RpcSecurity, Untrusted } from "../../../src/platform/host/rpc/mutual-tls-authentication.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import type { TlsMaterial } from "../../../src/platform/world/tls-option-types.js";

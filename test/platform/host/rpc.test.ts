@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { MessageChannel } from "node:worker_threads";
-import type { Carrier } from "../../../src/platform/world/rpc-transport-adapter.js";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
-import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
+import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
+import { PortCarrier } from "../../../src/platform/host/rpc/port-carrier.js";
 import { describeRpc, type RpcMaking } from "../conformance/rpc.js";
 import { hostMaking } from "./making.js";
 

@@ -3,9 +3,9 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { expect, test, vi } from "vitest";
 import type { LogState } from "../../../src/broker/log/log-state.js";
-import { StoredRead } from "../../../src/broker/log/read/deferred-record-bytes.js";
+import { DeferredRead } from "../../../src/broker/log/read/deferred-read.js";
 import type { ReadPlan } from "../../../src/broker/log/types.js";
-import type { ClientMemory } from "../../../src/broker/server/memory/shared-connection-memory-pool.js";
+import type { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import { ResponseStream } from "../../../src/broker/server/memory/response-stream.js";
 import { canSendFiles } from "../../../src/platform/host/network/zero-copy-sendfile.js";
 import type { DiskFile } from "../../../src/platform/world/disk.js";
@@ -28,7 +28,7 @@ function stored(
   onFault: (error: unknown) => void = nothing,
 ) {
   const plan = { ranges: [{ file, position, bytes, hot: true }], fromDisk: false } as unknown as ReadPlan;
-  return new StoredRead(log as unknown as LogState, plan, onFault).parts(0, bytes);
+  return new DeferredRead(log as unknown as LogState, plan, onFault).parts(0, bytes);
 }
 
 function streamOf(connection: Connection, share = new MemoryShare("responses", Infinity)) {

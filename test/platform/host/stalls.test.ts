@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LoopTime } from "../../../src/platform/host/process/event-loop-stall-time.js";
+import { LoopTime } from "../../../src/platform/host/process/loop-time.js";
 import { stallCause } from "../../../src/platform/host/process/event-loop-stall-cause.js";
 import { PendingCalls } from "../../../src/platform/world/disk.js";
 

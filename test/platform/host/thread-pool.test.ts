@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
-import { PoolGate, threadsForDisks, type PoolWork } from "../../../src/platform/host/threads/libuv-pool-limiter.js";
+import {
+  ThreadPoolLimiter,
+  threadsForDisks,
+  type PoolWork,
+} from "../../../src/platform/host/threads/thread-pool-limiter.js";
 
-async function run(gate: PoolGate, kind: PoolWork, work: () => Promise<void>): Promise<void> {
+async function run(gate: ThreadPoolLimiter, kind: PoolWork, work: () => Promise<void>): Promise<void> {
   await new Promise<void>((begin) => gate.enter(kind, begin));
   await work().finally(() => gate.leave(kind));
 }
@@ -11,7 +15,7 @@ async function most(
   threads: number,
   work: readonly PoolWork[],
 ): Promise<{ readonly syncs: number; readonly all: number; readonly done: number }> {
-  const gate = new PoolGate(threads);
+  const gate = new ThreadPoolLimiter(threads);
   const running = { sync: 0, other: 0 };
   let [syncs, all, done] = [0, 0, 0];
   await Promise.all(
@@ -54,7 +58,7 @@ test("what look-ups of names can hold is not counted on, in a pool that is large
 });
 
 test("syncs begin in the order in which they were asked for", async () => {
-  const gate = new PoolGate(4);
+  const gate = new ThreadPoolLimiter(4);
   const order: number[] = [];
   await Promise.all(Array.from({ length: 20 }, (_, i) => run(gate, "sync", () => Promise.resolve(void order.push(i)))));
   expect(order).toEqual(Array.from({ length: 20 }, (_, i) => i));

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RpcHub } from "../../../src/platform/host/rpc/stream-router.js";
-import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
+import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
+import { PortCarrier } from "../../../src/platform/host/rpc/port-carrier.js";
 import { poolThreads } from "../../../src/platform/host/threads/worker-job-pool.js";
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
-import type { OwnWorker } from "../../../src/platform/world/side-effects-interface.js";
+import type { OwnWorker } from "../../../src/platform/world/world.js";
 import { later } from "../conformance/making.js";
 import { type Built, buildHost } from "./built.js";
 import { hostMaking } from "./making.js";
@@ -98,7 +98,7 @@ describe("a role in a thread", () => {
   const ROLE = `
     const { threadSide } = require("./host/threads/thread.js");
     const { makeWorld } = require("./host/create-real-world.js");
-    const { RpcHub } = require("./host/rpc/stream-router.js");
+    const { RpcHub } = require("./host/rpc/rpc-hub.js");
     const { openLog } = require("./host/logging/logger.js");
     (async () => {
       const side = threadSide();

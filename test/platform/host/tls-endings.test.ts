@@ -4,7 +4,7 @@ import * as net from "node:net";
 import * as tls from "node:tls";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { HostWorld } from "../../../src/platform/host/create-real-world.js";
-import { TlsHandshakes } from "../../../src/platform/host/tls/handshake.js";
+import { TlsHandshakes } from "../../../src/platform/host/tls/tls-handshakes.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsMaterial, TlsServerOptions, TlsVersion } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";

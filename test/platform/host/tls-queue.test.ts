@@ -9,7 +9,7 @@ import {
   TlsHandshakes,
   type HandshakeLimits,
   type Secured,
-} from "../../../src/platform/host/tls/handshake.js";
+} from "../../../src/platform/host/tls/tls-handshakes.js";
 import { PendingPeers, HandshakeQueue } from "../../../src/platform/host/tls/handshake-queue.js";
 import type { NetworkFault } from "../../../src/platform/world/network.js";
 import { Authority } from "../../protocol/security/certificates.js";

@@ -6,7 +6,7 @@ import * as tls from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { HttpClient } from "../../../src/platform/host/http/client.js";
 import { testIdentity } from "../../../src/platform/host/tls/handshake-self-test.js";
-import { dialTls, TlsHandshakes } from "../../../src/platform/host/tls/handshake.js";
+import { dialTls, TlsHandshakes } from "../../../src/platform/host/tls/tls-handshakes.js";
 import type { TlsIdentity, TlsMaterial, TlsVersion } from "../../../src/platform/world/tls-option-types.js";
 import { Authority, type Identity, selfSigned } from "../../protocol/security/certificates.js";
 

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { Writable } from "node:stream";
 import { expect, test } from "vitest";
-import { TlsSender } from "../../../src/platform/host/network/chunked-tls-writer.js";
+import { TlsSender } from "../../../src/platform/host/network/tls-sender.js";
 
 test("a socket is given one piece at a time, in order, and a write is done after its last byte", async () => {
   const pieces: Buffer[] = [];

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { PrivateDirectory } from "../../../src/platform/host/disk/owner-only-directory.js";
+import { PrivateDirectory } from "../../../src/platform/host/disk/private-directory.js";
 import { hostMaking } from "./making.js";
 
 test("directories and backup files are synced even if file handles lack sync()", async () => {

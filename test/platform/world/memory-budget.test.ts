@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { describeShare, memoryPressure } from "../../../src/broker/server/describe-memory-pressure.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
-import { ClientUsage, type MemoryClient } from "../../../src/platform/world/per-client-memory-usage.js";
+import { ClientMemoryUsage, type MemoryClient } from "../../../src/platform/world/client-memory-usage.js";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import {
   isReplicated,
@@ -183,7 +183,7 @@ test.each([
   ["random client ids on one host", (i: number) => client(`x${letters(i)}`, "a"), client("*", "a")],
   ["no client in particular", (i: number) => client(`x${letters(i)}`, `h${i}`), undefined],
 ])("among 2,000 other clients, the growth is traced to %s", (_, leaker, named) => {
-  const usage = new ClientUsage();
+  const usage = new ClientMemoryUsage();
   for (let i = 0; i < 2_000; i++) {
     usage.add(client(letters(i), `other${i}`), 100, Infinity);
     usage.add(leaker(i), 100, Infinity);
@@ -193,7 +193,7 @@ test.each([
 });
 
 test("a client whose growth lies long back is no longer named", () => {
-  const usage = new ClientUsage();
+  const usage = new ClientMemoryUsage();
   for (let i = 0; i < 1_000; i++) usage.add(i < 970 ? client("old", "a") : client("new", "b"), 100, 1_000);
   expect(usage.top()?.client.clientId).toBe("new");
 });

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { Slices } from "../../../src/platform/world/time-slices.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
 
 /** `perTurn` counts the entries visited in each turn of the event loop. */
 function loop(stepsMax: number) {
   const state = { nowMs: 0, perTurn: [0] };
   const turn = () => new Promise<void>((resolve) => setImmediate(() => (state.perTurn.push(0), resolve())));
-  const slices = new Slices({ nowMs: () => state.nowMs, yield: turn }, () => undefined, stepsMax);
+  const slices = new TimeSlices({ nowMs: () => state.nowMs, yield: turn }, () => undefined, stepsMax);
   const visit = (ms = 0) => {
     state.nowMs += ms;
     state.perTurn.push((state.perTurn.pop() ?? 0) + 1);

@@ -388,7 +388,7 @@ const GLOBALS = new Set([
   "Function",
 ]);
 /** The one file that compiles code: it is made of declarations alone, and is given by name whatever it uses. */
-const MAKES_CODE = "src/protocol/wire/codegen-source-builder.ts";
+const MAKES_CODE = "src/protocol/wire/generated-code.ts";
 const NOT_IN_PAGE = /^(eval|Function|process|global|setImmediate|clearImmediate)$/;
 const LOCALE = /^(toLocale\w+|localeCompare)$/;
 

@@ -8,7 +8,7 @@ import { TOPIC_SETTINGS } from "../../../src/controller/metadata/topic-settings.
 import { ADVERTISED, APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { EVENTS } from "../../../src/platform/world/log-event-names.js";
 import { INVARIANTS } from "../../../src/testing/simulator/invariants/all.js";
-import { RULES } from "../../../src/testing/simulator/oracle/client-history-checker.js";
+import { RULES } from "../../../src/testing/simulator/oracle/oracle.js";
 import { FOLDERS, INWARD } from "../architecture/rules.js";
 import { kafkaDeclarations } from "../../golden.js";
 import { ROOT, text as read } from "./files.js";

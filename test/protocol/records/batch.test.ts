@@ -14,7 +14,7 @@ import {
   stampBase,
   stampAttributes,
 } from "../../../src/protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type NewRecord } from "../../../src/protocol/records/build-batch.js";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { eachRecord, readRecords, RecordCursor, RecordFault } from "../../../src/protocol/records/record-reader.js";
 

@@ -1,7 +1,7 @@
 /** Control batches as a transaction coordinator and a KRaft leader write them. */
 import { ControlRecordTypeSchema, EndTxnMarker } from "../../../src/protocol/wire/internal/control-records.js";
 import { encodeVersioned } from "../../../src/protocol/wire/internal/version-prefix.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { CONTROL_TYPES, type ControlType } from "../../../src/protocol/records/control-records.js";
 
 interface ControlOptions {

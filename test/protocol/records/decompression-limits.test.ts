@@ -3,10 +3,10 @@ import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { commonJobs } from "../../../src/node/shared-worker-thread-jobs.js";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadParameters } from "../../../src/platform/world/side-effects-interface.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
+import type { OffloadParameters } from "../../../src/platform/world/world.js";
 import { type CodecName, HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { assembleBatch, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { assembleBatch, buildBatch } from "../../../src/protocol/records/build-batch.js";
 import {
   CodecError,
   compress,
@@ -42,7 +42,7 @@ function countingWorld(processBytes = 512 * MIB) {
   return {
     counts,
     clock,
-    slices: new Slices(clock, () => undefined),
+    slices: new TimeSlices(clock, () => undefined),
     memoryBudget: new MemoryBudget({ processBytes, heapBytes: processBytes / 2 }),
     async offload(name: string, input: Uint8Array, parameters: OffloadParameters) {
       counts.jobs++;

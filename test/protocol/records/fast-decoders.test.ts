@@ -3,7 +3,7 @@ import * as zlib from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
 import { withSystemLibrary } from "../../../src/platform/host/libc-loader.js";
 import { zstdDecoder } from "../../../src/platform/host/zstd-decoder.js";
-import type { ZstdDecoder } from "../../../src/platform/world/side-effects-interface.js";
+import type { ZstdDecoder } from "../../../src/platform/world/world.js";
 import { HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
 import {
   CodecError,

@@ -1,6 +1,6 @@
 /** Batches as the golden files list them, and the way from there to what our builder takes. */
 import { CODECS, type BatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type NewRecord } from "../../../src/protocol/records/build-batch.js";
 import type { RecordView } from "../../../src/protocol/records/record-reader.js";
 import { goldenLines } from "../../golden.js";
 

@@ -1,7 +1,7 @@
 /** Batches that Kafka made: we read what it wrote, and write the same bytes where nothing is compressed. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { toHex } from "../../../src/platform/base/bytes.js";
-import type { Input } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../src/protocol/wire/message.js";
 import { isIntact, readBatchHeader, splitBatches, stampAttributes } from "../../../src/protocol/records/batch.js";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { readControlRecord } from "../../../src/protocol/records/control-records.js";

@@ -1,7 +1,7 @@
 /** What a leader accepts as copied batches. */
 import { expect, test } from "vitest";
 import { pieceOf, skip } from "../../../src/tools/copy/convert-fetched-batches.js";
-import { buildBatch, type BatchOptions } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type BatchOptions } from "../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import { checkCopied } from "../../../src/protocol/records/validate-mirrored-batches.js";
 

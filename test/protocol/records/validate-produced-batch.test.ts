@@ -17,7 +17,7 @@ import {
   buildBatch,
   type BatchOptions,
   type NewRecord,
-} from "../../../src/protocol/records/batch-builder.js";
+} from "../../../src/protocol/records/build-batch.js";
 import { compress, initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { endMarker } from "./control-batches.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
@@ -30,11 +30,11 @@ import {
   type Validated,
 } from "../../../src/protocol/records/validate-produced-batch.js";
 import {
-  readVerdict,
+  decodeCheckResult,
   validateBatch,
   validateJob,
   VALIDATE_JOB,
-  writeVerdict,
+  encodeCheckResult,
 } from "../../../src/protocol/records/validation-worker-job.js";
 import { goldenLines } from "../../golden.js";
 import { goldenBatches } from "./golden-batches.js";
@@ -436,7 +436,7 @@ describe("in another thread", () => {
       [buildBatch([record(0, { key: null })]), { compacted: true }],
     ] as const) {
       const verdict = checkProduce(bytes, rules(more));
-      const back = readVerdict(writeVerdict(verdict));
+      const back = decodeCheckResult(encodeCheckResult(verdict));
       expect({ ...back, rebuilt: back.ok && back.rebuilt ? toHex(back.rebuilt) : null }).toEqual({
         ...verdict,
         rebuilt: verdict.ok && verdict.rebuilt ? toHex(verdict.rebuilt) : null,

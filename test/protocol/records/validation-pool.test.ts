@@ -4,11 +4,11 @@ import { quotaCores } from "../../../src/platform/host/process/cpu-quota.js";
 import { spareThreads } from "../../../src/platform/host/threads/worker-job-pool.js";
 import { zstdDecoder } from "../../../src/platform/host/zstd-decoder.js";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
-import { TurnPass } from "../../../src/platform/world/end-of-tick-batching.js";
-import { Slices } from "../../../src/platform/world/time-slices.js";
-import type { OffloadParameters, OwnWorker } from "../../../src/platform/world/side-effects-interface.js";
+import { TurnPass } from "../../../src/platform/world/pass.js";
+import { TimeSlices } from "../../../src/platform/world/time-slices.js";
+import type { OffloadParameters, OwnWorker } from "../../../src/platform/world/world.js";
 import type { CodecName } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { validateGroupJob } from "../../../src/protocol/records/multi-batch-validation-job.js";
 import { requestValidator, validateJob } from "../../../src/protocol/records/validation-worker-job.js";
@@ -63,7 +63,7 @@ function setUp(threads: number) {
     zstdDecoder,
     spareThreads: threads,
     pass: new TurnPass((fn) => void setImmediate(fn)),
-    slices: new Slices(clock, () => undefined),
+    slices: new TimeSlices(clock, () => undefined),
     memoryBudget: new MemoryBudget({ processBytes: GIB, heapBytes: GIB / 2 }),
     logger: { warn: vi.fn() },
     own: () => undefined,

@@ -92,7 +92,7 @@ test.each(Array.from({ length: 60 }, (_, i) => i + 1))("the set of rules judges 
     const who = { principals, host: draw(HOSTS) };
     const operation = draw(OPERATIONS);
     for (const name of [...NAMES, "abcd", "c"])
-      expect([name, set.judge(who, operation, "topic", name)]).toEqual([name, naive(rules, who, operation, name)]);
+      expect([name, set.evaluate(who, operation, "topic", name)]).toEqual([name, naive(rules, who, operation, name)]);
     if (operation !== "describe" && operation !== "describe-configs")
       expect(set.allowsAny(who, operation, "topic"), "of any topic").toBe(naiveAny(rules, who, operation));
   }
@@ -106,7 +106,7 @@ test.each([
   const rules = new AclIndex();
   const deny: AclEntry = { permission: "deny", operation: "all", host: written, principal: "User:*" };
   rules.set({ type: "topic", pattern: "literal", name: "a" }, [ALICE, deny]);
-  const mayRead = (from: string) => rules.judge({ principals: ["User:alice"], host: from }, "read", "topic", "a");
+  const mayRead = (from: string) => rules.evaluate({ principals: ["User:alice"], host: from }, "read", "topic", "a");
   expect([mayRead(host), mayRead("10.0.0.2")]).toEqual(["denied", "allowed"]);
   expect([...rules.matching(ANY_RULE)].flatMap(({ entries }) => entries)).toEqual([ALICE, deny]); // told as it was written
 });

@@ -12,7 +12,7 @@ import {
   isFlexible,
 } from "../../../src/protocol/wire/frame.js";
 import { HeartbeatRequest } from "../../../src/protocol/wire/messages/12-heartbeat.js";
-import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../src/protocol/wire/message.js";
 import { goldenJson, goldenLines } from "../../golden.js";
 import { anyMessage, decoded, hex, input, plain, type Json } from "./vectors.js";
 

@@ -7,7 +7,7 @@ import { decodeRequestHeader, FrameSplitter } from "../../../src/protocol/wire/f
 import { ApiVersionsRequest } from "../../../src/protocol/wire/messages/18-api-versions.js";
 import { MetadataRequest } from "../../../src/protocol/wire/messages/03-metadata.js";
 import { ELEMENTS_MAX, Reader } from "../../../src/protocol/wire/reader.js";
-import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../src/protocol/wire/message.js";
 import { goldenLines, goldenList } from "../../golden.js";
 import { anyMessage, type AnyMessage } from "./vectors.js";
 
@@ -142,9 +142,9 @@ describe("claims", () => {
 
   test("numbers have a limit of their own, for all arrays together", () => {
     const reader = new Reader(Buffer.alloc(40), 10);
-    reader.judgeCount(40, 1, false);
-    reader.judgeCount(10, 1, true);
-    expect(() => reader.judgeCount(1, 1, false)).toThrow(/too many numbers/);
+    reader.checkCount(40, 1, false);
+    reader.checkCount(10, 1, true);
+    expect(() => reader.checkCount(1, 1, false)).toThrow(/too many numbers/);
   });
 });
 

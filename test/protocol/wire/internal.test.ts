@@ -29,7 +29,7 @@ import * as shareGroup from "../../../src/protocol/wire/internal/share-group-rec
 import * as shareState from "../../../src/protocol/wire/internal/share-state-records.js";
 import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group-records.js";
 import { TransactionLogKey, TransactionLogValue } from "../../../src/protocol/wire/internal/transaction-log.js";
-import { ProtocolError } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../src/protocol/wire/message.js";
 import { goldenLines } from "../../golden.js";
 import * as kraft from "../../../src/protocol/wire/internal/kraft-metadata.js";
 import * as unread from "./unread-records.js";

@@ -8,13 +8,7 @@ import {
   murmur2,
   partitionOfKey,
 } from "../../../src/protocol/wire/partitioning-hashes.js";
-import {
-  joined,
-  ProtocolError,
-  Reader,
-  UnsupportedError,
-  Writer,
-} from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { joined, ProtocolError, Reader, UnsupportedError, Writer } from "../../../src/protocol/wire/message.js";
 import { goldenJson, goldenLines } from "../../golden.js";
 import { hex } from "./vectors.js";
 

@@ -1,15 +1,5 @@
 /** Records that Kafka writes and no build of ours reads: with them the codec is compared on more of its bytes. */
-import {
-  array,
-  data,
-  int16,
-  int32,
-  int64,
-  since,
-  string,
-  struct,
-  uuid,
-} from "../../../src/protocol/wire/message-declaration-dsl.js";
+import { array, data, int16, int32, int64, since, string, struct, uuid } from "../../../src/protocol/wire/message.js";
 
 export const ConsumerGroupPartitionMetadataValue = data(
   { versions: [0, 0], flexibleSince: 0 },

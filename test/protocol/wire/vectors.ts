@@ -1,7 +1,7 @@
 /** Kafka's vectors as values of ours: JSON as its converter prints it, turned into what a decoder returns or an encoder takes, by the declaration. */
 import { expect } from "vitest";
 import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
-import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message.js";
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
 
 export type Json = { readonly [name: string]: unknown };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { serveFeed } from "../../../src/controller/quorum/metadata-feed-server.js";
-import { MetadataMachine } from "../../../src/controller/quorum/metadata-state-machine.js";
+import { MetadataStateMachine } from "../../../src/controller/quorum/metadata-state-machine.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import { FEED } from "../../../src/controller/coordination/broker-controller-messages.js";
 import { FullMetadataPush } from "../../../src/testing/lab/nodes/full-metadata-push.js";
@@ -12,7 +12,7 @@ import { TestNet } from "../../controller/quorum/world.js";
 test("a broker that has all metadata is sent it again, whole", async () => {
   const net = new TestNet();
   const controller = net.node("c").world;
-  const machine = new MetadataMachine(
+  const machine = new MetadataStateMachine(
     controller,
     () => [],
     () => undefined,

@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { Settings } from "../../../src/node/settings.js";
-import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-only-broker.js";
-import { PROBE } from "../../../src/testing/lab/nodes/metadata-apply-times.js";
+import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-node.js";
+import { PROBE } from "../../../src/testing/lab/nodes/apply-times.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 import { MemoryController } from "../../controller/coordination/memory-controller.js";
 

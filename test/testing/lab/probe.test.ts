@@ -5,8 +5,8 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { processAtPort } from "../../../src/platform/host/network/process-tcp-stats.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
-import { Brokers } from "../../../src/testing/lab/compare/probe/leader-search.js";
-import { ProbeWriter } from "../../../src/testing/lab/compare/probe/single-partition-producer.js";
+import { LeaderSearch } from "../../../src/testing/lab/compare/probe/leader-search.js";
+import { SinglePartitionProducer } from "../../../src/testing/lab/compare/probe/single-partition-producer.js";
 import { answering, fakeBroker } from "../../cli/fake-broker.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 
@@ -48,9 +48,9 @@ async function start() {
     ]);
     addresses.set(i + 1, { host: "127.0.0.1", port });
   }
-  const brokers = new Brokers(world, addresses);
+  const brokers = new LeaderSearch(world, addresses);
   const write = async (acks: -1 | 1) => {
-    const writer = new ProbeWriter(world, brokers, { topic: "written", partition: 0, acks, everyMs: 20 });
+    const writer = new SinglePartitionProducer(world, brokers, { topic: "written", partition: 0, acks, everyMs: 20 });
     writer.start();
     await sim.until("a record is acknowledged", () => writer.acknowledged.length > 0);
     return writer;

@@ -42,7 +42,7 @@ test("a row has median and range of each arm, and how it compares with the first
     ["zookeeper", 2_000, 1_900, 2_100],
   ]);
   expect(row?.versus).toEqual([
-    { arm: "zookeeper", ratio: expect.closeTo(20, 6), noise: expect.closeTo(0.02, 6), rounds: 3, verdict: "worse" },
+    { arm: "zookeeper", ratio: expect.closeTo(20, 6), noise: expect.closeTo(0.02, 6), rounds: 3, result: "worse" },
   ]);
 });
 
@@ -51,7 +51,7 @@ test("a ratio is the quotient of the medians, and its direction agrees with the 
   fc.assert(
     fc.property(rounds, rounds, (raft, zookeeper) => {
       const [row] = summaryOf(measured("raft", raft), measured("zookeeper", zookeeper)).rows;
-      const [{ ratio = null, verdict = "open" } = {}] = row?.versus ?? [];
+      const [{ ratio = null, result: verdict = "open" } = {}] = row?.versus ?? [];
       expect(ratio).toBe((row?.figures[1]?.median ?? NaN) / (row?.figures[0]?.median ?? NaN));
       expect(verdict).not.toBe((ratio ?? 1) > 1 ? "better" : "worse");
     }),
@@ -77,12 +77,12 @@ test("more is better for some metrics", () => {
   const changes = (arm: Measurement["arm"], values: readonly number[]) =>
     measured(arm, values).map((one): Measurement => ({ ...one, metric: "isr-changes" }));
   const { rows } = summaryOf(changes("raft", [100, 110, 105]), changes("zookeeper", [900, 1_000, 950]));
-  expect(rows[0]?.versus[0]?.verdict).toBe("better");
+  expect(rows[0]?.versus[0]?.result).toBe("better");
 });
 
 describe("the verdict", () => {
   test("is open after one round, however large the gap", () => {
-    expect(summaryOf(measured("raft", [1]), measured("zookeeper", [1_000])).rows[0]?.versus[0]?.verdict).toBe("open");
+    expect(summaryOf(measured("raft", [1]), measured("zookeeper", [1_000])).rows[0]?.versus[0]?.result).toBe("open");
   });
 
   test("is a tie between an arm and its copy", () => {
@@ -91,14 +91,14 @@ describe("the verdict", () => {
       .flatMap((one): Measurement[] => [one, { ...one, arm: "zookeeper" }]);
     const { rows } = summarize({ ...sample, measurements: copy });
     expect(rows.length).toBeGreaterThan(10);
-    expect(rows.flatMap(({ versus }) => versus.map(({ verdict }) => verdict))).toEqual(rows.map(() => "tie"));
+    expect(rows.flatMap(({ versus }) => versus.map(({ result: verdict }) => verdict))).toEqual(rows.map(() => "tie"));
   });
 
   test("is a tie where an arm differs from itself as much as from the other", () => {
     const arms = [measured("raft", [100, 101, 102]), measured("zookeeper", [120, 121, 122])] as const;
-    expect(summaryOf(...arms).rows[0]?.versus[0]?.verdict).toBe("worse");
+    expect(summaryOf(...arms).rows[0]?.versus[0]?.result).toBe("worse");
     const again = measured("raft", [130, 80, 125], "nothing");
-    expect(summaryOf(...arms, again).rows[0]?.versus[0]?.verdict).toBe("tie");
+    expect(summaryOf(...arms, again).rows[0]?.versus[0]?.result).toBe("tie");
     expect(summaryOf(...arms, again).causes).toEqual([]);
   });
 });
@@ -108,9 +108,9 @@ describe("ranges that do not overlap", () => {
   const inRounds = (rounds: number) => summaryOf(...wild.map((some) => some.slice(0, rounds))).rows[0]?.versus[0];
 
   test("are never a tie: they decide from four rounds on, and leave it open before", () => {
-    expect(inRounds(4)?.verdict).toBe("worse");
-    expect(inRounds(3)).toMatchObject({ verdict: "open", rounds: 3 });
-    expect(inRounds(2)).toMatchObject({ verdict: "open", rounds: 2 });
+    expect(inRounds(4)?.result).toBe("worse");
+    expect(inRounds(3)).toMatchObject({ result: "open", rounds: 3 });
+    expect(inRounds(2)).toMatchObject({ result: "open", rounds: 2 });
   });
 
   test("whatever was measured, a tie is only where a reader sees the ranges overlap", () => {
@@ -123,7 +123,7 @@ describe("ranges that do not overlap", () => {
           measured("raft", again, "nothing"),
         );
         const [a, b] = rows[0]?.figures ?? [];
-        if (a === undefined || b === undefined || rows[0]?.versus[0]?.verdict !== "tie") return;
+        if (a === undefined || b === undefined || rows[0]?.versus[0]?.result !== "tie") return;
         expect(a.min <= b.max && b.min <= a.max).toBe(true);
       }),
     );
@@ -136,7 +136,7 @@ test("an arm that is measured alone, and twice, is compared with itself", () => 
     measured("raft", [102, 99, 101], "nothing"),
   );
   expect([arms, compared]).toEqual([["raft"], ["raft"]]);
-  expect(rows[0]?.versus).toMatchObject([{ arm: "raft", verdict: "tie" }]);
+  expect(rows[0]?.versus).toMatchObject([{ arm: "raft", result: "tie" }]);
   expect(rows[0]?.itself).toEqual(rows[0]?.versus);
 });
 
@@ -144,9 +144,9 @@ test("what is counted needs no second round", () => {
   const counted = (arm: Measurement["arm"], count: number) =>
     measured(arm, [count]).map((one): Measurement => ({ ...one, metric: "processes" }));
   expect(summaryOf(counted("raft", 3), counted("zookeeper", 6)).rows[0]?.versus).toEqual([
-    { arm: "zookeeper", ratio: 2, noise: 0, rounds: 1, verdict: "worse" },
+    { arm: "zookeeper", ratio: 2, noise: 0, rounds: 1, result: "worse" },
   ]);
-  expect(summaryOf(counted("raft", 3), counted("zookeeper", 3)).rows[0]?.versus[0]?.verdict).toBe("tie");
+  expect(summaryOf(counted("raft", 3), counted("zookeeper", 3)).rows[0]?.versus[0]?.result).toBe("tie");
 });
 
 test("a fault that was tried several times counts by its worst", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { apart } from "../../../src/testing/lab/compare/report/plot-helpers.js";
-import { markup } from "../../../src/testing/lab/compare/report/html-template-tag.js";
+import { markup } from "../../../src/testing/lab/compare/report/markup.js";
 import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
 import { segments } from "../../../src/testing/lab/compare/report/failover-phases-plot.js";
 import { linear, logarithmic } from "../../../src/console/drawings/scale.js";

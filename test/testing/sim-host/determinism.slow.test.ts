@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 
 const NAMES = ["n1", "n2", "n3"];
 

@@ -8,7 +8,7 @@
  *     await sim.close();
  */
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 
 /** Longer than any intended wait of a test. */
 const PATIENCE_MS = 600_000;

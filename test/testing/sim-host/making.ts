@@ -1,6 +1,6 @@
 /** The simulator's making of the World: one machine, on which each World is a process of its own, as in the Node making. */
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import type { MakeMaking, Making } from "../../platform/conformance/making.js";
 import type { RpcMaking } from "../../platform/conformance/rpc.js";
 

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { InvariantError } from "../../../src/platform/base/assert.js";
 import type { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
-import { CorruptionTracker } from "../../../src/testing/simulator/faults/survivable-corruption-limit.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
 import type { Observer } from "../../../src/testing/sim-host/io-observer.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";

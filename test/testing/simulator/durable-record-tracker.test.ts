@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { FileContent } from "../../../src/testing/sim-host/file-page-cache.js";
+import { FileContent } from "../../../src/testing/sim-host/file-content.js";
 import { Volume } from "../../../src/testing/sim-host/volume.js";
-import { RecordFile, recordsOf } from "../../../src/testing/simulator/probes/durable-record-tracker.js";
+import { RecordFile, recordsOf } from "../../../src/testing/simulator/probes/record-file.js";
 
 const IGNORED = { added: () => undefined, cut: () => undefined, becameDurable: () => undefined };
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { valueOf } from "../../../src/testing/simulator/oracle/client-operation-history.js";
 import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
@@ -88,10 +88,10 @@ test("a member takes the acquired offsets of a batch, and those without a record
 
 test("acknowledgements leave out abandoned records, and have one type where they can", () => {
   const batches = acknowledgementBatches([
-    { offset: 1, verdict: "accept" },
-    { offset: 2, verdict: "accept" },
-    { offset: 4, verdict: "release" },
-    { offset: 5, verdict: "reject" },
+    { offset: 1, acknowledgeType: "accept" },
+    { offset: 2, acknowledgeType: "accept" },
+    { offset: 4, acknowledgeType: "release" },
+    { offset: 5, acknowledgeType: "reject" },
   ]);
   expect(batches).toEqual([
     { firstOffset: 1n, lastOffset: 2n, acknowledgeTypes: [1] },

@@ -1,7 +1,7 @@
 /** How the faults of a plan begin, end and are counted, on machines whose nodes never start. */
 import { expect, test } from "vitest";
-import { CorruptionTracker } from "../../../src/testing/simulator/faults/survivable-corruption-limit.js";
-import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-plan-executor.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
+import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-schedule.js";
 import { ActiveFaults } from "../../../src/testing/simulator/faults/active-faults.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import type { FaultPlan } from "../../../src/testing/simulator/plan/plan-schema.js";

@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { encodeCheckpoint } from "../../../src/broker/log/directory/checkpoint-file.js";
 import type { MetadataImage, PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
-import { ReplicaDamageTracker } from "../../../src/testing/simulator/faults/survivable-replica-damage.js";
+import { ReplicaDamageTracker } from "../../../src/testing/simulator/faults/replica-damage-tracker.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import { Stage, TOPIC } from "./invariants/staging.js";
 

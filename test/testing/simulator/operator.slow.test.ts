@@ -1,7 +1,7 @@
 /** When the simulated operator gives up a partition whose only eligible replica, on broker 3, was on a lost disk. */
 import { expect, onTestFinished, test } from "vitest";
-import { Operator } from "../../../src/testing/simulator/faults/simulated-log-dir-repair.js";
-import { CorruptionTracker } from "../../../src/testing/simulator/faults/survivable-corruption-limit.js";
+import { RepairOperator } from "../../../src/testing/simulator/faults/repair-operator.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
 
 /** Stops nodes 2, 1 and 3 in that order, and replaces the disk with the log of broker 3. */
@@ -27,9 +27,9 @@ async function outage(minIsr: number, records: number) {
   const operate = async () => {
     await stage.sim.sleep(5_000);
     expect(stage.partitions().map((p) => [p.leader, ...p.isr, ...p.elr])).toEqual([[null, 3]]);
-    const operator = new Operator(cluster, corruption);
+    const operator = new RepairOperator(cluster, corruption);
     for (let i = 0; i < 40; i++) {
-      operator.look();
+      operator.inspect();
       await stage.sim.sleep(500);
     }
     return stage.partitions().flatMap(({ leader, isr }) => (leader === null ? [] : isr)).length;

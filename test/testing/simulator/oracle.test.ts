@@ -13,14 +13,14 @@ import {
   type Writer,
 } from "../../../src/testing/simulator/oracle/client-operation-history.js";
 import type { Partition } from "../../../src/testing/simulator/oracle/client-operation-types.js";
-import { Oracle, RULES } from "../../../src/testing/simulator/oracle/client-history-checker.js";
+import { Oracle, RULES } from "../../../src/testing/simulator/oracle/oracle.js";
 import { outcomeOf, outcomeOfAll } from "../../../src/testing/simulator/oracle/error-outcomes.js";
 import type { Allowances } from "../../../src/testing/simulator/oracle/rule-interface.js";
 import type {
   Acknowledgement,
   DeadLetter,
   ShareGroup,
-  Verdict,
+  AcknowledgeType,
 } from "../../../src/testing/simulator/oracle/share-history.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 
@@ -104,7 +104,7 @@ class Tale {
       endedMs: this.nowMs,
       why: "",
       offset: -1,
-      places: [],
+      baseOffsets: [],
       seenMs: [],
       ...(options.transaction === undefined ? {} : { transaction: options.transaction }),
       ...(options.amount === undefined ? {} : { amount: options.amount }),
@@ -197,12 +197,12 @@ class Tale {
     this.add({ f: "delivery", atMs: this.tick(), delivery });
   }
 
-  says(verdict: Verdict, outcome: Done = "ok"): void {
+  says(verdict: AcknowledgeType, outcome: Done = "ok"): void {
     const acknowledgement: Acknowledgement = {
       group: this.group,
       partition: this.p,
       member: "m",
-      records: [{ offset: 0, verdict }],
+      records: [{ offset: 0, acknowledgeType: verdict }],
       outcome: "open",
       endedMs: 0,
       why: "",
@@ -422,7 +422,7 @@ function looksUp(t: Tale, [first, second]: readonly [string, string], answered: 
 }
 
 /** One record is delivered once for each verdict. @returns its value */
-function worked(t: Tale, ...verdicts: readonly (readonly [Verdict, Done?])[]): number {
+function worked(t: Tale, ...verdicts: readonly (readonly [AcknowledgeType, Done?])[]): number {
   const job = t.job();
   for (const [i, verdict] of verdicts.entries()) {
     t.delivers(job, i + 1);
@@ -435,7 +435,7 @@ function worked(t: Tale, ...verdicts: readonly (readonly [Verdict, Done?])[]): n
 function lettered(
   t: Tale,
   letter: Partial<DeadLetter> | null,
-  ...verdicts: readonly (readonly [Verdict, Done?])[]
+  ...verdicts: readonly (readonly [AcknowledgeType, Done?])[]
 ): void {
   t.group = { ...t.group, deadLetters: "copies" };
   const value = worked(t, ...verdicts);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
-import { placeOfFault, readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
+import { errorPosition, readPlan } from "../../../src/testing/simulator/plan/read-saved-plan.js";
 
 const PLANS = join(__dirname, "plans");
 const plan = drawPlan("7", { nodes: 3, faults: ["kill"] });
@@ -107,9 +107,9 @@ test("a text that is no JSON is told with line and column, one that was cut off 
   const whole = JSON.stringify(plan, null, 1);
   for (let end = 1; end < whole.length; end += 13)
     expect(() => readPlan(whole.slice(0, end)), `cut at ${end}`).toThrow(/^truncated at line \d+, column \d+$/);
-  expect(placeOfFault('{\n "a": 1,\n}')).toEqual({ line: 3, column: 1, isCut: false });
-  expect(placeOfFault('{"a": [1 2]}')).toEqual({ line: 1, column: 10, isCut: false });
-  expect(placeOfFault("{'a': 1}")).toEqual({ line: 1, column: 2, isCut: false });
-  expect(placeOfFault('{"a": 1} {')).toEqual({ line: 1, column: 10, isCut: false });
-  expect(placeOfFault('{"a" 1}')).toEqual({ line: 1, column: 6, isCut: false });
+  expect(errorPosition('{\n "a": 1,\n}')).toEqual({ line: 3, column: 1, isCut: false });
+  expect(errorPosition('{"a": [1 2]}')).toEqual({ line: 1, column: 10, isCut: false });
+  expect(errorPosition("{'a': 1}")).toEqual({ line: 1, column: 2, isCut: false });
+  expect(errorPosition('{"a": 1} {')).toEqual({ line: 1, column: 10, isCut: false });
+  expect(errorPosition('{"a" 1}')).toEqual({ line: 1, column: 6, isCut: false });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { encodeCheckpoint, LOG_STARTS } from "../../../src/broker/log/directory/checkpoint-file.js";
 import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { FileTree } from "../../../src/testing/sim-host/file-tree.js";
 import type { MachineDisk } from "../../../src/testing/sim-host/machine-disk.js";
 import { PartitionBatches } from "../../../src/testing/simulator/probes/partition-batches.js";

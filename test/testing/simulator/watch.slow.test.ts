@@ -11,7 +11,7 @@ import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { type Parts, runPlan, type Watcher } from "../../../src/testing/simulator/run-plan.js";
 import type { RunResult } from "../../../src/testing/simulator/run-types.js";
 import { lessonPlan, requestTopics } from "../../../src/testing/simulator/watch/failover-demo-plan.js";
-import { Recorder } from "../../../src/testing/simulator/watch/playback-frame-recorder.js";
+import { FrameRecorder } from "../../../src/testing/simulator/watch/frame-recorder.js";
 import type { Recording } from "../../../src/protocol/reports/simulation-recording.js";
 import { flawsOf } from "../../console/drawings/shapes.js";
 
@@ -23,7 +23,7 @@ const textsOf = (recording: Recording) =>
   stepsOf(recording).flatMap(({ captions }) => captions.map(({ text }) => text));
 
 /** With several recorders at once. */
-async function record(plan: Plan, recorders: readonly Recorder[], parts: Parts) {
+async function record(plan: Plan, recorders: readonly FrameRecorder[], parts: Parts) {
   const watcher: Watcher = {
     afterEvent: (...given) => recorders.forEach((one) => one.afterEvent(...given)),
     onFault: (...given) => {
@@ -66,7 +66,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
   let result: RunResult;
   let [whole, thinned, cut] = [] as Recording[] as [Recording, Recording, Recording]; // set before all tests
   beforeAll(async () => {
-    const recorded = await record(plan, [new Recorder(), new Recorder(100), new Recorder(12)], LESSON);
+    const recorded = await record(plan, [new FrameRecorder(), new FrameRecorder(100), new FrameRecorder(12)], LESSON);
     result = recorded.result;
     [whole, thinned, cut] = recorded.recordings as [Recording, Recording, Recording];
   }, LONG_MS);
@@ -121,7 +121,7 @@ test(
     const {
       result,
       recordings: [recording],
-    } = await record(plan, [new Recorder()], parts);
+    } = await record(plan, [new FrameRecorder()], parts);
     expect(fingerprint(await runPlan(plan, parts))).toEqual(fingerprint(result));
     expect(recording?.violation).toEqual({ rule: "made-up", text: "for this test", atMs: recording?.endMs });
     expect(recording && textsOf(recording).at(-1)).toBe("Violation of made-up: for this test");

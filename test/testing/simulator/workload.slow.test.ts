@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { FOREIGN, valueOf } from "../../../src/testing/simulator/oracle/client-operation-history.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { addAcls, deleteAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { filtersOf, rulesOf, type RuleWords } from "../../../src/tools/access/acl-options.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { describeUserScramCredentials, alterUserScramCredentials } from "../../../src/client/admin/users.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { DeleteAclsRequest } from "../../../src/protocol/wire/messages/31-delete-acls.js";

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { alterQuotas, deleteQuotas, listQuotas } from "../../../src/tools/access/quotas.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { withClient } from "../../broker/server/client.js";
 
 let cluster: Cluster;

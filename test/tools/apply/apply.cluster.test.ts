@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
 import { exportCluster } from "../../../src/tools/apply/export.js";
 import { summaryOf } from "../../../src/cli/command-runners/apply.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";
 import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";

@@ -1,6 +1,6 @@
 /** What a backup reads and sends while the log changes, and the commands for a store. */
 import { expect, test } from "vitest";
-import { Pace } from "../../../src/tools/backup/concurrency-and-throttling.js";
+import { Throttle } from "../../../src/tools/backup/throttle.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { prune } from "../../../src/tools/backup/prune.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
@@ -12,7 +12,7 @@ import { cutAt, expectEqual } from "../copy/stage.js";
 import { altered, backedUp, emptyCluster, restored, silentLine, stage } from "./stage.js";
 
 const world = clientWorld();
-const verified = (store: Store, id: string) => verify(store, [id], new Pace(world.clock, silentLine()));
+const verified = (store: Store, id: string) => verify(store, [id], new Throttle(world.clock, silentLine()));
 
 async function expectRestorable(source: TestCluster, store: Store) {
   const target = await emptyCluster();

@@ -1,6 +1,6 @@
 /** Buckets with locks, versions, archives, and the files of other programs. */
 import { expect, test } from "vitest";
-import { Pace } from "../../../src/tools/backup/concurrency-and-throttling.js";
+import { Throttle } from "../../../src/tools/backup/throttle.js";
 import { readManifest, unreadableFiles } from "../../../src/tools/backup/catalog.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { prune } from "../../../src/tools/backup/prune.js";
@@ -125,7 +125,7 @@ test("an archived manifest ends neither a list nor a backup, and keeps all files
   const store = bucket.open();
   expect((await listBackups(store)).text).toMatch(new RegExp(`${old}.*its manifest is archived`));
   await expect(chooseFrom(store, { topics: null })).rejects.toThrow(`${old} is archived: retrieve it`);
-  expect((await verify(store, [old], new Pace(world.clock, silentLine()))).exitCode).toBe(1);
+  expect((await verify(store, [old], new Throttle(world.clock, silentLine()))).exitCode).toBe(1);
   const { id } = (await backedUp(source, store)).data;
   expect(await chooseFrom(store, { topics: null })).toEqual({ id, notes: [expect.stringContaining(old)] });
   await store.remove(/or delete (\S+)/.exec(await messageOf(prune(store, world, { keep: 1 })))?.[1] ?? "");

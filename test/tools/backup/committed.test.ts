@@ -5,7 +5,7 @@ import { chunkKey } from "../../../src/tools/backup/manifest.js";
 import { committedBatches, cutOf } from "../../../src/tools/backup/restore/committed-batches.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { stampBase } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import { drawsFrom } from "../../draws.js";
 

@@ -63,7 +63,9 @@ test.each([
     await fill(kafka, size);
     await backedUp(kafka, store);
     const places = { store: [], cluster: ["--bootstrap", kafka.bootstrap.join(",")] };
-    const message = await messageOf(restored(kafka, store, { topics: ["orders"], as: "yesterday", places }));
+    const message = await messageOf(
+      restored(kafka, store, { topics: ["orders"], as: "yesterday", locationArguments: places }),
+    );
     expect(message).toContain(mode === "keep" ? "before it reaches its reserve" : "orders may lose records");
     expect(await follow(message)).toMatch(/orders .*MiB/);
     expect(await valuesOf(kafka)).toHaveLength(4 * size);

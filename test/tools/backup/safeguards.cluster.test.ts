@@ -6,13 +6,13 @@ import { encodeManifest, type Header, idFor, manifestKey } from "../../../src/to
 import { prune } from "../../../src/tools/backup/prune.js";
 import { configure } from "../../../src/tools/backup/restore/topic-admin-requests.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { pieceOf } from "../../../src/tools/copy/convert-fetched-batches.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import * as own from "../../../src/protocol/wire/internal/backup-restore-apis.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import type { TestCluster } from "../../../src/testing.js";
-import { CommitHolds } from "../../../src/broker/transactions/pause-commits-for-backup.js";
+import { CommitHolds } from "../../../src/broker/transactions/commit-holds.js";
 import { TransactionCoordinator } from "../../../src/broker/transactions/coordinator.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { client, cluster, connected, producerOf, until, valuesOf } from "../../testing/kit/stage.js";

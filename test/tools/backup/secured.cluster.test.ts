@@ -1,13 +1,13 @@
 /** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/pause-commits-for-backup.js";
+import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/commit-holds.js";
 import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/tools/access/quotas.js";
 import { filtersOf, rulesOf } from "../../../src/tools/access/acl-options.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { configure } from "../../../src/tools/backup/restore/topic-admin-requests.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
 import { ClusterClient, withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

@@ -1,6 +1,6 @@
 /** The memory of a backup and of a restore grows with the batches in a data file, not only with its bytes. */
 import { expect, test } from "vitest";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readManifest } from "../../../src/tools/backup/catalog.js";
 import { CHUNK_BATCHES_MAX } from "../../../src/tools/backup/log-backup.js";
 import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";

@@ -8,7 +8,7 @@ import type { RestoreOptions } from "../../../src/tools/backup/restore/types.js"
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { openStore } from "../../../src/tools/backup/store/open.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { TestCluster, TestClusterOptions } from "../../../src/testing.js";

@@ -1,7 +1,7 @@
 /** `kontiki brokers`, and what `kontiki status` says of a broker that is gone, before and after it was unregistered; also of topics that no cluster of this size can make. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { listBrokers, unregisterBroker } from "../../../src/tools/cluster/brokers.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import {
   FindCoordinatorRequest,
@@ -25,7 +25,7 @@ import {
   UnregisterBrokerResponse,
 } from "../../../src/protocol/wire/messages/64-unregister-broker.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { answering, fakeBroker, type FakeBroker } from "../../cli/fake-broker.js";
 
 /** Brokers 1 and 2 are up (one process plays both), 3 is gone. */

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { check, diagnose } from "../../../src/tools/cluster/check-connectivity.js";
-import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";
 import { isLeftBehind, testCluster } from "../../../src/tools/cluster/smoke-test.js";
 import { createTopic, deleteTopic, listTopics } from "../../../src/tools/cluster/topics.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";

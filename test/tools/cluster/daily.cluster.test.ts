@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test,
 import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { createTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { applyFile } from "../../../src/tools/apply/apply.js";
 import { deleteIfExists } from "../../../src/tools/apply/confirm-topic-change.js";

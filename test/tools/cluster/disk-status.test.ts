@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { type KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { type KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { describeLogDirs } from "../../../src/client/admin/log-dirs.js";
 import {
   diskAdvice,
@@ -12,7 +12,7 @@ import { clientImpact, ISR_DISK_FULL, whyUnhealthy } from "../../../src/tools/cl
 import { sizesIn } from "../../../src/tools/cluster/disk-usage.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { DescribeLogDirsResponse } from "../../../src/protocol/wire/messages/35-describe-log-dirs.js";
-import type { Input } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../src/protocol/wire/message.js";
 
 type Directory = NonNullable<Input<typeof DescribeLogDirsResponse>["results"]>[number];
 

@@ -1,6 +1,6 @@
 /** A node with a disk of 8 MiB in simulated time: how it gets out of a full disk, and what the commands and the console say of it. */
 import { afterEach, expect, test, vi } from "vitest";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterBrokers } from "../../../src/tools/cluster/broker-alter.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { alterTopic, createTopic, describeTopic } from "../../../src/tools/cluster/topics.js";

@@ -1,7 +1,7 @@
 /** Stalled partitions, catch-ups and skewed leadership in `status`, `explain` and the console, in simulated time. */
 import { expect, onTestFinished, test } from "vitest";
 import { createTopics } from "../../../src/client/admin/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { leaderSkew, leaderSkewNote } from "../../../src/tools/cluster/leader-skew.js";
 import type { CatchUp } from "../../../src/tools/cluster/replication-status.js";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { RemoteLog } from "../../../src/broker/tier/remote-log.js";
 import { describeTier, testBucket } from "../../../src/client/admin/describe-tier.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { observeTier } from "../../../src/node/metrics/tier-metrics.js";
 import { totalSizes } from "../../../src/platform/base/tier-report.js";
 import { check } from "../../../src/tools/cluster/check-connectivity.js";

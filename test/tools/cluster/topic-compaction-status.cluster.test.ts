@@ -1,7 +1,7 @@
 /** What `kontiki topics describe` shows of a compacted topic. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import type { PartitionCompaction } from "../../../src/tools/cluster/topic-compaction-status.js";
 import { createTopic, describeTopic } from "../../../src/tools/cluster/topics.js";
 import { produce } from "../../../src/tools/records/produce.js";

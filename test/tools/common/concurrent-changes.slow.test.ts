@@ -1,7 +1,7 @@
 /** A destructive command affects only what it has shown, even if the cluster changes while it runs. */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { DeleteTopicsRequest } from "../../../src/protocol/wire/messages/20-delete-topics.js";
 import { DeleteRecordsRequest } from "../../../src/protocol/wire/messages/21-delete-records.js";
 import { DeleteGroupsRequest } from "../../../src/protocol/wire/messages/42-delete-groups.js";

@@ -1,7 +1,7 @@
 /** Injects failures into a command's requests, and checks how it ends. */
 import { expect, onTestFinished, vi } from "vitest";
 import { UsageError, UserError } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 
 /** Until the test ends, `handle` produces the response to each request of this API. `send` forwards one to the broker. */
 export function intercept<Body>(

@@ -3,14 +3,14 @@ import { expect, onTestFinished, test } from "vitest";
 import { createTopics } from "../../../src/client/admin/topics.js";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
-import { Account } from "../../../src/console/server/per-user-connections.js";
-import { Dialler } from "../../../src/console/server/broker-connection-options.js";
+import { UserConnections } from "../../../src/console/server/user-connections.js";
+import { BrokerDialer } from "../../../src/console/server/broker-dialer.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
-import { withViewPoll } from "../../../src/tools/console-views/activity/per-poll-broker-connections.js";
+import { withViewPoll } from "../../../src/tools/console-views/activity/view-poll.js";
 import { perf } from "../../../src/tools/perf/perf.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { USUAL } from "../perf/options.js";
@@ -80,7 +80,7 @@ test("a view waits for a broker whose response is arriving", async () => {
 
 test("a call of the console outlasts its timeout for a transfer, but not for a loop of quick requests", async () => {
   const { live } = await start();
-  const account = new Account(new Dialler(live.world), null, null);
+  const account = new UserConnections(new BrokerDialer(live.world), null, null);
   const cluster = { bootstrap: [{ host: "n1", port: BROKER_PORT }] };
   expect(await account.run(cluster, ({ client }) => fetchedBytes(client))).toBeGreaterThan(RECORD.value.length);
   const looping = account.run(cluster, async ({ client, signal }) => {

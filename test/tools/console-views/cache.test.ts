@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CostCache } from "../../../src/tools/console-views/activity/load-cost-cache.js";
+import { CostCache } from "../../../src/tools/console-views/activity/cost-cache.js";
 
 /** Polls every 2 s. @returns the seconds at which it was loaded */
 async function loads(

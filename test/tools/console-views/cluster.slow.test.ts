@@ -1,6 +1,6 @@
 /** The views of three nodes in simulated time: while they are well, and while they fail one after the other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";

@@ -1,6 +1,6 @@
 /** The live picture of the coordinator, from a cluster in simulated time. */
 import { afterEach, expect, test } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { quorumView } from "../../../src/tools/console-views/quorum.js";
 import { raftSentence } from "../../../src/console/drawings/raft-nodes.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

@@ -1,8 +1,8 @@
 /** A cluster in simulated time that takes batches of any kind, and a plain model of what the console shows of them. */
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { consume, type Consumed } from "../../../src/tools/records/consume.js";
-import { recordsStep, type StepOptions } from "../../../src/tools/console-views/record-browser.js";
+import { recordsStep, type StepOptions } from "../../../src/tools/console-views/records-step.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import {
@@ -14,7 +14,7 @@ import {
   InitProducerIdResponse,
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
 import { EndTxnRequest, EndTxnResponse } from "../../../src/protocol/wire/messages/26-end-txn.js";
-import { type BatchOptions, buildBatch, type NewRecord } from "../../../src/protocol/records/batch-builder.js";
+import { type BatchOptions, buildBatch, type NewRecord } from "../../../src/protocol/records/build-batch.js";
 import type { Direction, RecordsQuery, RecordsStep } from "../../../src/protocol/reports/record-view-types.js";
 import type { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
 

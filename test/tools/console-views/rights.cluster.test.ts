@@ -1,11 +1,11 @@
 /** A user who may see one topic and one group sees nothing else, and is denied nothing. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/in-process-cluster.js";
-import { AuditLog } from "../../../src/broker/server/denied-request-audit-log.js";
+import { AuditLog } from "../../../src/broker/server/audit-log.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { setPassword } from "../../../src/tools/access/users.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";
@@ -20,7 +20,7 @@ import {
   DescribeActivityRequest,
   DescribeActivityResponse,
 } from "../../../src/protocol/wire/internal/describe-cluster-stats-api.js";
-import { ReplicationProgress } from "../../../src/broker/replication/stall-and-catchup-monitor.js";
+import { ReplicationMonitor } from "../../../src/broker/replication/replication-monitor.js";
 import { describeReplication } from "../../../src/client/admin/describe-replication-progress.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { commit, write } from "./stage.js";
@@ -111,8 +111,8 @@ test("a registry that is off is no error", async () =>
 test("DescribeReplication omits other topics, and catch-ups without DESCRIBE on the cluster", async () => {
   const stalled = ["open", "secret"].map((topic) => ({ topic, partition: 0, stalledMs: 1, records: 1, waitsFor: [1] }));
   const catchUps = [{ follower: 2, partitions: 1, lagBytes: 1, bytesPerSecond: 1, remainingMs: 1, idleMs: 0 }];
-  vi.spyOn(ReplicationProgress.prototype, "stalled").mockReturnValue(stalled);
-  vi.spyOn(ReplicationProgress.prototype, "catchUps").mockReturnValue(catchUps);
+  vi.spyOn(ReplicationMonitor.prototype, "stalled").mockReturnValue(stalled);
+  vi.spyOn(ReplicationMonitor.prototype, "catchUps").mockReturnValue(catchUps);
   expect(await describeReplication(alice)).toMatchObject({ stalled: [{ topic: "open" }], catchUps: [] });
   expect(await describeReplication(await logIn("admin"))).toMatchObject({ stalled, catchUps });
   vi.restoreAllMocks();

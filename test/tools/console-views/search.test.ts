@@ -1,7 +1,7 @@
 /** A search finds JSON as the console displays it, however the producer formatted it. */
 import { expect, test } from "vitest";
 import { HEADER_BYTES } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { RecordCursor } from "../../../src/protocol/records/record-reader.js";
 import { searchOf } from "../../../src/tools/console-views/records/search-filter.js";
 

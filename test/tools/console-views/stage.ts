@@ -1,6 +1,6 @@
 /** Producers, consumers and commits for the tests of views, by single requests. */
 import { expect, vi } from "vitest";
-import { type KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { type KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { retryFor } from "../../../src/client/cluster/retry.js";
 import { TopicLeaders } from "../../../src/client/cluster/topic-leaders.js";
 import { errorOf } from "../../../src/client/cluster/error-responses.js";
@@ -11,7 +11,7 @@ import { overview } from "../../../src/tools/console-views/overview.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 
 /** The last versions that name topics. */
 const BY_NAME = { produce: 12, fetch: 12, commit: 9 } as const;

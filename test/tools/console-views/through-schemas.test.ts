@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { RegistryTransport } from "../../../src/client/schemas/transport.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { registryError } from "../../../src/protocol/schemas/registry-request-types.js";
 import { writeFramed } from "../../../src/protocol/schemas/schema-id-framing.js";
 import type { Direction } from "../../../src/protocol/reports/record-view-types.js";

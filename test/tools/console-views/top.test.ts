@@ -68,8 +68,8 @@ test("without colours only bold, faint and inverse are left", () => {
 test("keys walk through a list that is longer than one answer, open, explain and come back", () => {
   const last = press(initialState({ kind: "groups" }, "5m"), ["end", "up"]);
   expect(requestOf(last).offset).toBe(1_000);
-  expect(press(last, ["return"]).here.place).toEqual({ kind: "group", name: "group-1198" });
-  expect(press(last, ["e"]).here.place).toEqual({ kind: "explain", subject: { kind: "group", group: "group-1198" } });
+  expect(press(last, ["return"]).here.route).toEqual({ kind: "group", name: "group-1198" });
+  expect(press(last, ["e"]).here.route).toEqual({ kind: "explain", subject: { kind: "group", group: "group-1198" } });
   expect(press(last, ["e", "escape"])).toEqual(last);
   expect(requestOf(press(last, ["/", "q", "t", "x", "backspace", "return"]))).toMatchObject({
     search: "qt",

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Applied, Preview } from "../../../src/protocol/reports/console-change-forms.js";
 import { configValues } from "../../../src/client/admin/configs.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { deleteTopic, listTopics } from "../../../src/tools/cluster/topics.js";
 import { dismissGivenUp } from "../../../src/tools/dead-letters/dismiss.js";
 import {

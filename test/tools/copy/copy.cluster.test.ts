@@ -1,7 +1,7 @@
 /** `kontiki copy` between two clusters, with real producers and consumers on both. */
 import { CompressionTypes } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
 import { originOf, skip } from "../../../src/tools/copy/convert-fetched-batches.js";
 import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";

@@ -5,7 +5,7 @@ import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
-import { PartitionCopy } from "../../../src/tools/copy/partition-position-tracker.js";
+import { PartitionCopy } from "../../../src/tools/copy/partition-copy.js";
 import type { CopyOptions } from "../../../src/tools/copy/copy.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";
@@ -15,7 +15,7 @@ import { bounds, copied, expectEqual, type Pair } from "./stage.js";
 function following(both: Pair, options: Partial<CopyOptions>) {
   let isStopped = false;
   const warnings: string[] = [];
-  const copying = copied(both, { follow: true, lookEveryMs: 50, isStopped: () => isStopped, ...options }, warnings);
+  const copying = copied(both, { follow: true, checkIntervalMs: 50, isStopped: () => isStopped, ...options }, warnings);
   const stop = () => ((isStopped = true), copying);
   copying.catch((error: Error) => warnings.push(`ended: ${error.message}`));
   onTestFinished(async () => void (await stop().catch(() => undefined)));

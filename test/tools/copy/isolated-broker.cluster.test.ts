@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { requireCurrentMetadata } from "../../../src/client/cluster/stale-metadata-checks.js";
 import { AccessRejected, Retriable } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import type { TestCluster } from "../../../src/testing.js";

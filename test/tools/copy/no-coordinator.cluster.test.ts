@@ -1,7 +1,7 @@
 /** A target with fewer brokers than its offsets topic needs, in a copy and in a restore. */
 import { expect, test, vi } from "vitest";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import {
   FindCoordinatorRequest,

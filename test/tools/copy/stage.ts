@@ -2,12 +2,12 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, onTestFinished, vi } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy, type CopyOptions } from "../../../src/tools/copy/copy.js";
 import type { CopiedGroup } from "../../../src/tools/copy/copy-group-offsets.js";
 import { boundsOf } from "../../../src/tools/groups/lag.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../src/protocol/wire/messages/21-delete-records.js";
-import type { Message } from "../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../src/protocol/wire/message.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";
 

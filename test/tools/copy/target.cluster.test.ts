@@ -7,7 +7,7 @@ import type { BrokerServices } from "../../../src/broker/server/api-handler-depe
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";
@@ -17,7 +17,7 @@ import {
   AppendCopiedResponse,
 } from "../../../src/protocol/wire/internal/append-mirrored-batches-api.js";
 import { stampBase } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { requestContext } from "../../broker/server/request-context.js";

@@ -1,13 +1,13 @@
 /** `kontiki dead-letters`, with letters that the brokers of a simulated cluster have written. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { GroupLock } from "../../../src/client/admin/group-lock.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { ProduceRequest } from "../../../src/protocol/wire/messages/00-produce.js";
 import { OffsetCommitRequest } from "../../../src/protocol/wire/messages/08-offset-commit.js";
-import { Originals } from "../../../src/tools/dead-letters/find-original-records.js";
+import { OriginalRecords } from "../../../src/tools/dead-letters/original-records.js";
 import { listLetters } from "../../../src/tools/dead-letters/list.js";
 import { PartitionClient } from "../../../src/tools/dead-letters/partition-client.js";
-import { Progress } from "../../../src/tools/dead-letters/redrive-checkpoint.js";
+import { RedriveCheckpoint } from "../../../src/tools/dead-letters/redrive-checkpoint.js";
 import { redrive, type RedriveOptions } from "../../../src/tools/dead-letters/redrive.js";
 import { ACCEPT, headersOf, REJECT, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
 
@@ -355,7 +355,7 @@ describe("a delayed Produce request of an interrupted redrive", () => {
     for (const offset of ["1", "2"]) await forge("mails", offset);
     const ask = () => Promise.resolve(true);
     await cluster.createTopic("mails-retry", [1]);
-    const original = vi.spyOn(Originals.prototype, "of").mockResolvedValueOnce(null);
+    const original = vi.spyOn(OriginalRecords.prototype, "of").mockResolvedValueOnce(null);
     const deliver = await interrupt({ to: "mails-retry", ask, max: 1 });
     original.mockRestore();
     beforeProduce(deliver);
@@ -423,8 +423,12 @@ async function recreate(topic: string, leaders: readonly number[]) {
 
 /** Kills a run after its appends, before it commits their completion. */
 async function killBeforeCommit(options: Partial<RedriveOptions>) {
-  const { save } = Progress.prototype;
-  const spy = vi.spyOn(Progress.prototype, "save").mockImplementation(function (this: Progress, partition, position) {
+  const { save } = RedriveCheckpoint.prototype;
+  const spy = vi.spyOn(RedriveCheckpoint.prototype, "save").mockImplementation(function (
+    this: RedriveCheckpoint,
+    partition,
+    position,
+  ) {
     return position.ends.size === 0 ? Promise.reject(new Error("killed")) : save.call(this, partition, position);
   });
   const outcome = await outcomeOf(putBack(options));

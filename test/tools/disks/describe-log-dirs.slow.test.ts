@@ -1,7 +1,7 @@
 /** `kontiki disks` and `kontiki topics move --disk`, on brokers with the disks /a and /b in simulated time. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { listDisks } from "../../../src/tools/disks/list.js";
 import { moveToDisk, type DiskMoveOptions } from "../../../src/tools/disks/move.js";

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterTopic } from "../../../src/tools/cluster/topics.js";
 import { rebalancesAt } from "../../../src/tools/explain/read-rebalance-history.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
 import { nullOnError } from "../../../src/client/cluster/errors.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { listTopicOffsets } from "../../../src/client/admin/list-offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
 import { rebalancesAt } from "../../../src/tools/explain/read-rebalance-history.js";
@@ -23,7 +23,7 @@ import { LeaveGroupRequest, LeaveGroupResponse } from "../../../src/protocol/wir
 import { SyncGroupRequest, SyncGroupResponse } from "../../../src/protocol/wire/messages/14-sync-group.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/wire/messages/19-create-topics.js";
 import { BrokerClient } from "../../../src/client/connection/broker-client.js";
-import { type BatchOptions, buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/build-batch.js";
 import type { Cause, Explanation } from "../../../src/protocol/reports/diagnosis-types.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { subscription } from "../../broker/groups/sim.js";

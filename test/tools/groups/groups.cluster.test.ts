@@ -3,7 +3,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { describeGroup, listGroups } from "../../../src/tools/groups/list-and-describe.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { deleteGroupOffsets } from "../../../src/tools/groups/delete-offsets.js";

@@ -1,7 +1,7 @@
 /** `kontiki perf` against three nodes in simulated time, where it is known how long everything takes. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { alterQuotas, deleteQuotas } from "../../../src/tools/access/quotas.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { boundsOf } from "../../../src/tools/groups/lag.js";
 import type { PerfOptions } from "../../../src/tools/perf/options.js";

@@ -10,7 +10,7 @@ import {
 } from "../../../src/tools/perf/test-durations-and-rates.js";
 import { notesOn } from "../../../src/tools/perf/format-benchmark-report.js";
 import { resultOf } from "../../../src/tools/perf/json-test-result.js";
-import { addLatencies, Schedule } from "../../../src/tools/perf/record-send-schedule.js";
+import { addLatencies, SendSchedule } from "../../../src/tools/perf/send-schedule.js";
 import { Counters } from "../../../src/tools/perf/counters.js";
 import { drawsFrom } from "../../draws.js";
 import { USUAL } from "./options.js";
@@ -41,7 +41,7 @@ describe("a schedule", () => {
       const draw = drawsFrom(seed);
       const [perSecond, partitions] = [1 + draw(2_000), 1 + draw(7)];
       const shape = { partitions, recordBytes: 10, batchRecords: 1 + draw(50) };
-      const schedule = new Schedule({ ...ENDLESS, perSecond, forMs: 1_000 }, shape, 500);
+      const schedule = new SendSchedule({ ...ENDLESS, perSecond, forMs: 1_000 }, shape, 500);
       const due: number[] = [];
       for (let nowMs = 500; schedule.ending(nowMs) === null; nowMs += draw(100) / 3)
         for (let partition = 0; partition < partitions; partition++)
@@ -59,7 +59,7 @@ describe("a schedule", () => {
     for (const seed of SEEDS) {
       const draw = drawsFrom(seed);
       const phase = { ...ENDLESS, bytes: draw(100_000), records: draw(2_000) };
-      const schedule = new Schedule(phase, { partitions: 1, recordBytes: 50, batchRecords: 1 + draw(99) }, 0);
+      const schedule = new SendSchedule(phase, { partitions: 1, recordBytes: 50, batchRecords: 1 + draw(99) }, 0);
       let [records, bytes] = [0, 0];
       for (let one; (one = schedule.take(0, 0)) !== null; records += one.count)
         bytes += BATCH_OVERHEAD_BYTES + 50 * one.count;

@@ -1,6 +1,6 @@
 /** `brokers balance` and `brokers drain` in a simulated cluster whose brokers have two disks each. */
 import { expect, onTestFinished, test } from "vitest";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { configValues } from "../../../src/client/admin/configs.js";

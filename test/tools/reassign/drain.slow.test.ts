@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { balanceBrokers } from "../../../src/tools/reassign/balance.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { drainBrokers, drainMoves, uncordon } from "../../../src/tools/reassign/drain.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { setVoters } from "../../../src/tools/voters/set-voters.js";

@@ -1,7 +1,7 @@
 /** Rack spread in the planners and in `kontiki status`, judged without the measure that they share. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Racks } from "../../../src/platform/base/rack-spread.js";
+import { RackSpread } from "../../../src/platform/base/rack-spread.js";
 import { quorumRack, rackNameNotes, sharedRacks } from "../../../src/tools/cluster/rack-spread.js";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
 import { rackWarning } from "../../../src/tools/reassign/move-warnings.js";
@@ -128,7 +128,7 @@ test("a drain avoids the rack of a replica whose broker is down", () => {
 });
 
 test("moving a topic adds and removes replicas by rack", () => {
-  const racks = new Racks(brokersIn("aabbcc"));
+  const racks = new RackSpread(brokersIn("aabbcc"));
   expect(targetsOf([[0]], [0, 1, 2, 3, 4, 5], 3, racks)).toEqual([[0, 2, 4]]);
   expect(targetsOf([[0, 1, 2]], [0, 1, 2], 2, racks)).toEqual([[0, 2]]);
 });

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { configValues, incrementalAlterConfigs, type ResourceType } from "../../../src/client/admin/configs.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { balanceBrokers } from "../../../src/tools/reassign/balance.js";

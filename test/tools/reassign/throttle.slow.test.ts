@@ -1,7 +1,7 @@
 /** Throttles of moves beside those that an administrator has set. */
 import { expect, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 
 import { alterSettings, setThrottle } from "../../../src/tools/reassign/throttle.js";

@@ -7,11 +7,11 @@ import { assign } from "../../../src/tools/records/assignors.js";
 import { jsonOf } from "../../../src/tools/records/consume.js";
 import { subscriptionOf } from "../../../src/tools/records/group-member.js";
 import { keyFilter } from "../../../src/tools/records/key-filter.js";
-import { KeyPlacement } from "../../../src/tools/records/key-partition-mismatch-check.js";
+import { PartitionerCheck } from "../../../src/tools/records/partitioner-check.js";
 import type { Printed } from "../../../src/tools/records/consume-format-string.js";
-import { LineRecords } from "../../../src/tools/records/input-lines-to-records.js";
-import { LoadCheck } from "../../../src/tools/records/validate-produce-input.js";
-import { OutputNotes } from "../../../src/tools/records/ambiguous-output-warnings.js";
+import { LineRecords } from "../../../src/tools/records/line-records.js";
+import { InputValidator } from "../../../src/tools/records/input-validator.js";
+import { OutputWarnings } from "../../../src/tools/records/output-warnings.js";
 import { isSameJson, jsonIn } from "../../../src/tools/records/same-json.js";
 import { schemaCheck } from "../../../src/tools/records/schema-check.js";
 import { PLAIN, RecordDecoder } from "../../../src/tools/schemas/record-decoder.js";
@@ -118,7 +118,7 @@ test.each([
 test("a load says once which checks it skips if the topic's settings cannot be read", async () => {
   const notes: string[] = [];
   const options = { keySeparator: null, note: (text: string) => void notes.push(text) };
-  const check = new LoadCheck(options, { ...TARGET, retentionMs: Infinity, isUnknown: true });
+  const check = new InputValidator(options, { ...TARGET, retentionMs: Infinity, isUnknown: true });
   await check.add([read('{"value":"a"}')], 0);
   expect(notes).toEqual([]);
   await check.add([read(SAVED), read(SAVED)], 0);
@@ -155,7 +155,7 @@ test.each([
   ["FNV-1a", -(0xe40c292c | 0) % 1000, 0],
   ["no known hash", 5, 1],
 ])("a key that is placed by %s in partition %i counts as %i misplaced", (_, partition, misplaced) => {
-  const placement = new KeyPlacement(1000);
+  const placement = new PartitionerCheck(1000);
   placement.add(Buffer.from("a"), partition, false);
   expect(placement.misplaced).toBe(misplaced);
 });
@@ -168,7 +168,7 @@ test.each<[string, Partial<Printed>]>([
   ["in its key", { key: Buffer.from("a:b") }],
 ])("the output warns once: %s", (text, change) => {
   const found: string[] = [];
-  const notes = new OutputNotes({ isLevelNamed: false, decoded: ["value"], lines: { keySeparator: ":" } }, (one) =>
+  const notes = new OutputWarnings({ isLevelNamed: false, decoded: ["value"], lines: { keySeparator: ":" } }, (one) =>
     found.push(one),
   );
   for (const one of [{}, change, change]) notes.add({ ...RECORD, ...one });

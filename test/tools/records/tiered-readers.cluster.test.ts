@@ -4,7 +4,7 @@ import { describeTopic } from "../../../src/client/admin/topics.js";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { openQueue } from "../../../src/queue.js";
 import type { TestCluster } from "../../../src/testing.js";
-import { recordsStep } from "../../../src/tools/console-views/record-browser.js";
+import { recordsStep } from "../../../src/tools/console-views/records-step.js";
 import { fetchStored } from "../../../src/tools/copy/fetch-and-append-requests.js";
 import { PartitionClient } from "../../../src/tools/dead-letters/partition-client.js";
 import { consume } from "../../../src/tools/records/consume.js";

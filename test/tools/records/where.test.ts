@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { RecordCursor, recordsSection } from "../../../src/protocol/records/record-reader.js";
 import { filterNotes } from "../../../src/protocol/reports/filter-report.js";
 import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/schema-format-adapter.js";

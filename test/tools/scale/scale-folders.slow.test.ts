@@ -1,6 +1,6 @@
 /** `kontiki scale --before --folders`, on brokers with the disks /a and /b in simulated time. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { wantedDirectories } from "../../../src/cli/commands/scale.js";
 import { moveToDisk } from "../../../src/tools/disks/move.js";
 import { scale } from "../../../src/tools/scale/scale.js";

@@ -1,9 +1,9 @@
 /** What Helm's hooks run around an upgrade: once, interrupted and repeated, and with an unhealthy cluster. */
-import { Command } from "../../../src/cli/shared-command-helpers.js";
+import { Command } from "../../../src/cli/command.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { scaleCommand } from "../../../src/cli/commands/scale.js";
 import { allowsRollingRestart, type Health } from "../../../src/tools/scale/rolling-restart-safety-check.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { isQuorumDown, lastingPresence, presenceOf } from "../../../src/tools/scale/detect-cluster.js";
 import { scale, type ScaleOptions } from "../../../src/tools/scale/scale.js";
 import { RESTORE_MARKER } from "../../../src/tools/cluster/detect-unfinished-restore.js";
@@ -14,7 +14,7 @@ import { configValues, incrementalAlterConfigs } from "../../../src/client/admin
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import type { Run } from "../../../src/testing/simulator/run-types.js";
-import type { SimWorld } from "../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { type Connection, type Network, NetworkFault } from "../../../src/platform/world/network.js";
 import { operated, plan, producer, shape } from "../../cli/operated.js";
 

@@ -7,7 +7,7 @@ import { writeFramed } from "../../../src/protocol/schemas/schema-id-framing.js"
 import { decodeLetters } from "../../../src/tools/dead-letters/decode-with-schemas.js";
 import { textOrBase64 } from "../../../src/tools/records/consume.js";
 import { lineFormat } from "../../../src/tools/records/consume-format-string.js";
-import { LineRecords, type RecordOptions } from "../../../src/tools/records/input-lines-to-records.js";
+import { LineRecords, type RecordOptions } from "../../../src/tools/records/line-records.js";
 import { addSchema, wantedSubjects } from "../../../src/tools/schemas/add.js";
 import { CACHE_LIMITS, CodecCache } from "../../../src/tools/schemas/codec-cache.js";
 import { decoding } from "../../../src/tools/schemas/decode-consumed-records.js";

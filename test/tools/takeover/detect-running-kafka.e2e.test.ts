@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { override } from "../../../src/platform/base/method-override-proxy.js";
 import { listsLock } from "../../../src/platform/host/disk/detect-external-file-lock.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { filesStamp, stillRunning } from "../../../src/tools/takeover/detect-running-kafka.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";
 

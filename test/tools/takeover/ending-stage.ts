@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Settings } from "../../../src/node/settings.js";
 import { parseTakenOver } from "../../../src/node/kafka-migration-marker-file.js";
-import type { World } from "../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../src/platform/world/world.js";
 import { DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
 import type { EndingOptions, Source } from "../../../src/tools/takeover/finish-or-undo/lock-takeover-state-file.js";
@@ -46,7 +46,7 @@ export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
   const outcome = { result: null as unknown, shown: "", calls: 0 };
   const ask = async (text: string) => ((outcome.shown = text), await meanwhile?.(), answer === true);
   const work = async () => {
-    const source = { environment: {}, read: () => ({ values, places: new Map() }) };
+    const source = { environment: {}, read: () => ({ values, origins: new Map() }) };
     outcome.result = await ending(world, source, { ask: answer === null ? null : ask, config, acceptLoss }).catch(
       (error: unknown) => {
         if (!(error instanceof TakeoverRejected)) throw error;

@@ -1,8 +1,8 @@
 /** `undo` and `finish`. With KONTIKI_TAKEOVER_CRASHES=all there is a crash at each of their steps, and not at a sample. */
 import { describe, expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { ourDirectoryIn } from "../../../src/node/kafka-migration-marker-file.js";
 import { BROKER_PORT, DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
@@ -204,7 +204,7 @@ describe("all files stay", () => {
         return finishTakeover(world, source, options);
       });
       expect(locked.result).toEqual(["kafka-running"]);
-      const partial = { environment: {}, read: () => ({ values: new Map([["log.dirs", FIRST]]), places: new Map() }) };
+      const partial = { environment: {}, read: () => ({ values: new Map([["log.dirs", FIRST]]), origins: new Map() }) };
       for (const ending of [finishTakeover, undoTakeover])
         expect((await run(stage, (world, _, options) => ending(world, partial, options))).result).toEqual([
           "folder-missing",

@@ -4,7 +4,7 @@ import { transactionRecord } from "../../../src/broker/transactions/transaction-
 import type { Transaction } from "../../../src/broker/transactions/transaction.js";
 import { TRANSACTIONS_TOPIC } from "../../../src/broker/transactions/transactions-topic.js";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { buildDirectory } from "../../../src/tools/takeover/logs/build-directory.js";
 import { CompletedTransactions, MARKERS_MAX } from "../../../src/tools/takeover/logs/completed-transactions.js";
 import { NOW } from "../../broker/log/world.js";
@@ -32,7 +32,7 @@ describe("the plan for a partition with open records of epoch 4", () => {
       .split(", ")
       .map((text) => ({ ...transactionRecord("id", state(text, bumps)), timestamp: NOW }));
     const stage = new Stage({ [logName(0).replace("t", TRANSACTIONS_TOPIC)]: buildBatch(records, { leaderEpoch: 0 }) });
-    const surveyed = (await stage.survey()).survey.logs.find((found) => found.topic === TRANSACTIONS_TOPIC);
+    const surveyed = (await stage.survey()).inventory.logs.find((found) => found.topic === TRANSACTIONS_TOPIC);
     const { expectedMarkers = [], pendingMarkers = [] } = surveyed ?? {};
     const logs = [
       log("orders", {
@@ -137,7 +137,7 @@ test.each([
     [logName(0, "timeindex")]: "",
     [logName(6)]: Buffer.concat([sent(6, 3n, 6), sent(8, 1n, 4)]),
   });
-  const open = (await stage.survey()).survey.logs[0]?.openTransactions;
+  const open = (await stage.survey()).inventory.logs[0]?.openTransactions;
   expect(open?.toSorted((a, b) => a.firstOffset - b.firstOffset)).toMatchObject([
     { producerId: 1n, firstOffset: 2, firstEpoch: 3, epoch: 4 },
     { producerId: 2n, firstOffset: 4, firstEpoch: 5, epoch: 5 },

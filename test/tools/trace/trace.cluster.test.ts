@@ -5,7 +5,7 @@ import { startCluster, type Cluster } from "../../../src/node/in-process-cluster
 import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import { RequestTrace } from "../../../src/broker/server/trace/request-trace.js";
-import type { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { traceSlow } from "../../../src/tools/trace/slow-requests.js";
 import type { TraceOptions } from "../../../src/client/admin/broker-diagnostics-and-unregister.js";
@@ -16,7 +16,7 @@ import { TraceSlowRequest, TraceSlowResponse } from "../../../src/protocol/wire/
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { withClient } from "../../broker/server/client.js";
 
 /** Longer than anything else takes that happens to a request here. */

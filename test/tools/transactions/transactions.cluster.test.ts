@@ -2,7 +2,7 @@
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
-import { KafkaClient } from "../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { withAllBrokers } from "../../../src/client/cluster/cluster-client.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
 import { findTransaction } from "../../../src/tools/transactions/query-coordinators.js";
@@ -17,7 +17,7 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
-import { buildBatch } from "../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { withClient } from "../../broker/server/client.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { expectFailure } from "../common/failures.js";

@@ -3,7 +3,7 @@
  * For consumers, protocols are assignors.
  */
 import { assert } from "../../../platform/base/assert.js";
-import { ProtocolError, Reader } from "../../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError, Reader } from "../../../protocol/wire/message.js";
 import { NO_BYTES, type Group, type Member, type Profile, type Protocol } from "./group.js";
 
 /** Larger subscriptions are treated as unknown, because the decoded names would use many times the request's size. */

@@ -1,9 +1,9 @@
 /** Handles SyncGroup, which distributes the leader's assignments, and the results of writing the group's record. */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { CLIENT_ERRORS } from "../../shards/replies-awaiting-commit.js";
+import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { findMember, type Caller, type Waiter, type Written } from "../member.js";
-import { ownCopy } from "../heap-size-estimates.js";
+import { ownCopy } from "../heap-bytes.js";
 import {
   extendSession,
   joinError,

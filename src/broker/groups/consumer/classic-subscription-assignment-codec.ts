@@ -9,7 +9,7 @@ import {
   ConsumerProtocolSubscription,
 } from "../../../protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned, encodeVersioned, prefixOf } from "../../../protocol/wire/internal/version-prefix.js";
-import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../protocol/wire/message.js";
 import { partitionsOf, type Partitions } from "./partition-sets.js";
 
 type Topics = Pick<MetadataImage, "topic" | "topicById">;

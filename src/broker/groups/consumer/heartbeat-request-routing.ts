@@ -3,7 +3,7 @@
  * group's shard.
  */
 import type { CoordinatorRuntime } from "../../shards/coordinator-runtime.js";
-import type { GroupCoordinatorShard } from "../offsets-partition-coordinator.js";
+import type { GroupCoordinatorShard } from "../group-coordinator-shard.js";
 import { NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, NO_LONGER_HERE, reject } from "../member.js";
 import type { Heartbeat, HeartbeatResponse } from "./heartbeat.js";
 import { resolvePatterns, whyInvalid } from "./patterns/resolve.js";

@@ -9,7 +9,7 @@ import {
   encodeKey,
   encodeVersioned,
 } from "../../../protocol/wire/internal/version-prefix.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import type { Change } from "./replayable-state-changes.js";
 import {
   subscription,
@@ -20,7 +20,7 @@ import {
   type CurrentAssignment,
 } from "./group.js";
 import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partition-sets.js";
-import { ownCopy } from "../heap-size-estimates.js";
+import { ownCopy } from "../heap-bytes.js";
 
 const VERSION = 0;
 const STATES: readonly MemberState[] = ["stable", "unrevoked", "unreleased"];

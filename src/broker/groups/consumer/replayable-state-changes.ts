@@ -3,7 +3,7 @@
  * therefore reproduces the group, and a change is undone by restoring the previous value.
  */
 import { unreachable } from "../../../platform/base/assert.js";
-import { put } from "../server-assigned/undoable-change-collector.js";
+import { put } from "../server-assigned/undoable-changes.js";
 import {
   NO_ASSIGNMENT,
   NO_PROFILE,

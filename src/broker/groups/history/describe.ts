@@ -2,9 +2,9 @@
 import type { Awaited } from "../../../protocol/reports/rebalance-history-types.js";
 import { summaryOf } from "../any-group-type-helpers.js";
 import { eachOffset } from "../offsets.js";
-import { namedMember, type Activity, type Cause, type NamedMember, type Rebalance } from "./rebalance-history.js";
+import { namedMember, type Activity, type Cause, type NamedMember, type Rebalance } from "./group-history.js";
 import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./rebalance-status.js";
-import type { GroupWatch } from "./rebalance-recorder.js";
+import type { RebalanceRecorder } from "./rebalance-recorder.js";
 
 /** The minimum wait for a member that is reported. Shorter waits occur in every rebalance. */
 const WAIT_MIN_MS = 1_000;
@@ -35,7 +35,7 @@ export interface HistoryDescription {
 }
 
 /** Null for a group that does not exist. */
-export function describeHistory(watch: GroupWatch, groupId: string): HistoryDescription | null {
+export function describeHistory(watch: RebalanceRecorder, groupId: string): HistoryDescription | null {
   const entry = watch.store.find(groupId);
   if (entry === null) return null;
   const { group, book, history } = entry;
@@ -60,7 +60,7 @@ export function describeHistory(watch: GroupWatch, groupId: string): HistoryDesc
   return { nowMs, sinceMs: watch.sinceMs, state: summaryOf(group).state, lastCommitMs, rebalances, members };
 }
 
-const leftMs = (deadlineMs: number, { sessions }: GroupWatch): number | null =>
+const leftMs = (deadlineMs: number, { sessions }: RebalanceRecorder): number | null =>
   deadlineMs === Infinity ? null : Math.max(0, Math.round(deadlineMs - sessions.nowMs()));
 
 function describeRebalance({ endedMs, waiting, longestWait, ...rest }: Rebalance, nowMs: number) {

@@ -7,7 +7,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import type { CommitItem, GroupEntry, GroupStore } from "../group-store.js";
 import type { AnyGroup } from "../any-group-type-helpers.js";
 import { committed } from "../offsets.js";
-import { SizedMap, weightless } from "../heap-size-estimates.js";
+import { SizedMap, weightless } from "../heap-bytes.js";
 import {
   clipped,
   namedMember,
@@ -18,7 +18,7 @@ import {
   type GroupHistory,
   type NamedMember,
   type Rebalance,
-} from "./rebalance-history.js";
+} from "./group-history.js";
 import {
   generationOf,
   lacksAssignment,
@@ -44,7 +44,7 @@ export interface Sender {
   readonly reason?: string | null;
 }
 
-export class GroupWatch {
+export class RebalanceRecorder {
   /** Wall time at which this broker became the coordinator. */
   readonly sinceMs: number;
 

@@ -1,12 +1,12 @@
 /** The interface between a coordinator shard and the drivers of consumer, share and streams groups. */
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
-import type { Deadlines } from "../../shards/deadline-timer-heap.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { DeadlineHeap } from "../../shards/deadline-heap.js";
+import type { World } from "../../../platform/world/world.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import type { GroupWatch } from "../history/rebalance-recorder.js";
+import type { RebalanceRecorder } from "../history/rebalance-recorder.js";
 import type { Postponement } from "../clock-skip-member-deadlines.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import type { GroupWriter } from "./group-record-writer.js";
+import type { GroupRecordWriter } from "./group-record-writer.js";
 
 /** Looks up broker settings by their Kafka names. */
 export type GroupSettings = SettingsReader<"number" | "text">;
@@ -14,10 +14,10 @@ export type GroupSettings = SettingsReader<"number" | "text">;
 export interface DriverParts {
   readonly world: World;
   readonly store: GroupStore;
-  readonly writer: GroupWriter;
-  readonly watch: GroupWatch;
+  readonly writer: GroupRecordWriter;
+  readonly watch: RebalanceRecorder;
   /** Timers on the session clock. */
-  readonly deadlines: Deadlines;
+  readonly deadlines: DeadlineHeap;
   readonly image: () => MetadataImage;
   readonly settings: GroupSettings;
 }

@@ -3,13 +3,13 @@
  * response is sent once all records that it depends on are committed.
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { PendingReplies, type Reply } from "../../shards/replies-awaiting-commit.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import { groupError } from "../classic/sync.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
 import { isVacant, tombstonesOf } from "../any-group-type-helpers.js";
 import type { Charged } from "../member.js";
-import type { Changes } from "./undoable-change-collector.js";
+import type { UndoableChanges } from "./undoable-changes.js";
 import type { KeyedChange } from "./group-type-interface.js";
 import type { ModernGroup } from "./group-type-registry.js";
 
@@ -24,7 +24,7 @@ export interface Appended {
   readonly appended: number;
 }
 
-export class GroupWriter {
+export class GroupRecordWriter {
   readonly #replies = new PendingReplies();
 
   constructor(readonly store: GroupStore) {}
@@ -36,7 +36,7 @@ export class GroupWriter {
   /** Decides whether there is memory for the changes that a request has made. If not, it undoes them. */
   admit<Group extends ModernGroup, Change extends KeyedChange>(
     entry: GroupEntry,
-    changes: Changes<Group, Change>,
+    changes: UndoableChanges<Group, Change>,
     { sender }: Charged,
   ): boolean {
     if (this.store.memory.admit(entry, changes.growthBytes, sender)) return true;
@@ -52,7 +52,7 @@ export class GroupWriter {
    */
   write<Group extends ModernGroup, Change extends KeyedChange>(
     entry: GroupEntry,
-    changes: Changes<Group, Change>,
+    changes: UndoableChanges<Group, Change>,
   ): ErrorName | null {
     if (changes.size === 0) return null;
     const { kind, group } = changes;

@@ -3,14 +3,14 @@
  * of values, and each record sets or deletes one. A group type has its own directory, and implements two interfaces:
  *
  * - `ModernKind`: its records and offset rules. Register it in server-assigned/group-type-registry.ts.
- * - `ModernDriver`: its timers and requests for one partition. Construct it in ../offsets-partition-coordinator.ts.
+ * - `ModernDriver`: its timers and requests for one partition. Construct it in ../group-coordinator-shard.ts.
  *
- * The state machine collects its changes in `Changes` (undoable-change-collector.ts), and the driver appends them with
+ * The state machine collects its changes in `Changes` (undoable-changes.ts), and the driver appends them with
  * `GroupWriter` (group-record-writer.ts).
  */
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import type { Caller } from "../member.js";
 import type { Committed, TopicPartition } from "../offsets.js";
 

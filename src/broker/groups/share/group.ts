@@ -3,7 +3,7 @@
  * several members may share a partition and no revocation is needed. Partition leaders deliver the records
  * (src/broker/share). After a member subscribes:
  *
- * 1. The share state of each partition is initialized (partition-state-lifecycle.ts).
+ * 1. The share state of each partition is initialized (share-state-lifecycle.ts).
  * 2. The group epoch is bumped, and the assignor computes the target assignment.
  * 3. Each member receives its whole target assignment with its next heartbeat (heartbeat.ts).
  *
@@ -11,7 +11,7 @@
  */
 import type { Partitions } from "../consumer/partition-sets.js";
 import type { Client } from "../member.js";
-import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-size-estimates.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-bytes.js";
 import type { StatePartitions } from "./initialized-partition-tracking.js";
 
 export interface ShareGroup {

@@ -8,7 +8,7 @@ import {
   SHARE_GROUP_KEYS as KEYS,
 } from "../../../protocol/wire/internal/version-prefix.js";
 import * as declared from "../../../protocol/wire/internal/share-group-records.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import { listed, partitionsOf } from "../consumer/partition-sets.js";
 import type { Change } from "./replayable-state-changes.js";
 import { sortedNames, type CurrentAssignment, type Profile } from "./group.js";

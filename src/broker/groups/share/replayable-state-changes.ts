@@ -6,8 +6,8 @@ import type { ShareGroupSettings } from "../../../controller/metadata/effective-
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Partitions } from "../consumer/partition-sets.js";
-import { put, type Changes } from "../server-assigned/undoable-change-collector.js";
-import { heapBytes } from "../heap-size-estimates.js";
+import { put, type UndoableChanges } from "../server-assigned/undoable-changes.js";
+import { heapBytes } from "../heap-bytes.js";
 import type { CurrentAssignment, Profile, ShareGroup } from "./group.js";
 import type { StatePartitions } from "./initialized-partition-tracking.js";
 
@@ -82,5 +82,5 @@ export interface Turn {
   readonly topics: Pick<MetadataImage, "topic" | "topicById" | "position">;
   readonly settings: Pick<ShareGroupSettings, "sessionTimeoutMs" | "heartbeatIntervalMs" | "assignmentIntervalMs">;
   readonly membersMax: number;
-  readonly changes: Changes<ShareGroup, Change>;
+  readonly changes: UndoableChanges<ShareGroup, Change>;
 }

@@ -4,7 +4,7 @@
  */
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { InternalTopic } from "./topology.js";
 
 const DEADLINE_MS = 30_000;

@@ -8,7 +8,7 @@ import {
   STREAMS_GROUP_KEYS as KEYS,
 } from "../../../protocol/wire/internal/version-prefix.js";
 import * as declared from "../../../protocol/wire/internal/streams-group-records.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import type { Change } from "./replayable-state-changes.js";
 import type { CurrentAssignment, GroupMetadata, Profile, TargetMetadata } from "./group.js";
 import { fromLists, fromTaskIds, keyOf, toLists, toTaskIds, type Tasks, type TaskSet } from "./task-sets.js";

@@ -4,8 +4,8 @@
  */
 import type { StreamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import { unreachable } from "../../../platform/base/assert.js";
-import { put, type Changes } from "../server-assigned/undoable-change-collector.js";
-import { heapBytes } from "../heap-size-estimates.js";
+import { put, type UndoableChanges } from "../server-assigned/undoable-changes.js";
+import { heapBytes } from "../heap-bytes.js";
 import type { Topics } from "./configure-topology.js";
 import {
   NO_ASSIGNMENT,
@@ -134,5 +134,5 @@ export interface Turn {
   readonly wallMs: number;
   readonly topics: Topics;
   readonly rules: StreamsGroupSettings & { readonly membersMax: number };
-  readonly changes: Changes<StreamsGroup, Change>;
+  readonly changes: UndoableChanges<StreamsGroup, Change>;
 }

@@ -9,7 +9,7 @@
  * tasks can take it.
  */
 import { assert } from "../../../platform/base/assert.js";
-import { Heap } from "../../../platform/base/min-heap.js";
+import { MinHeap } from "../../../platform/base/min-heap.js";
 import { eachTask, NO_TASKS, taskSet, type Task, type Tasks } from "./task-sets.js";
 
 export interface AssignorInput {
@@ -113,7 +113,7 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
 
   // Tasks are taken in the order of subtopologies, which spreads each subtopology over the processes.
   const loadOf = ({ activeCount, threads }: Process) => activeCount / threads.length;
-  const open = new Heap<Process>((a, b) => (loadOf(a) - loadOf(b) || a.order - b.order) < 0);
+  const open = new MinHeap<Process>((a, b) => (loadOf(a) - loadOf(b) || a.order - b.order) < 0);
   for (const process of processes) open.push(process);
   for (const task of tasks) {
     while (task.active === null) {

@@ -9,8 +9,8 @@ import { buildMarker } from "../../../protocol/records/control-records.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
-import { markFor } from "../compact/compacted-offset-checkpoint.js";
-import { snapshotFiles, type DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import { markFor } from "../compact/compaction-checkpoint.js";
+import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type AppendResult, type FollowerAppend, type LeaderAppend, type TransactionEnd } from "../types.js";
@@ -75,7 +75,7 @@ export class LogAppender {
   appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
     this.state.checkAppendable();
     if (this.state.corruption.awaitsReplay) return AWAITS_REPAIR;
-    const check = this.state.producers.judgeEnd(end);
+    const check = this.state.producers.checkEnd(end);
     if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
     const batch = buildMarker(end, end.decidedMs ?? options.nowMs);
     return this.#append(batch, readBatchHeader(batch), options, end);

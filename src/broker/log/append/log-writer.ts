@@ -12,7 +12,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { DiskFault, isExhausted } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
-import { QueuedCopies } from "./queued-batch-buffer-pool.js";
+import { BatchBufferPool } from "./batch-buffer-pool.js";
 import { finishRoll, writeRoll } from "./segment-roll.js";
 import { syncSegmentFiles } from "./segment-sync.js";
 import { WriteBehind } from "./write-behind.js";
@@ -21,7 +21,7 @@ import type { NextWrite, QueuedBatch, QueuedRoll } from "./write-queue.js";
 import { canWriteMore, initialState, isFileBusy, isFlushDue, isSyncing, mayJournal } from "./writer-state.js";
 import { mayStartSync, mayWrite, needsSync, nextSync, transition } from "./writer-state.js";
 import type { LogFacts, WriterEvent, WriterState } from "./writer-state.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import type { UnsyncedRange } from "../journal/journal-file.js";
 import type { JournalMember } from "../journal/journal.js";
 import type { LogState } from "../log-state.js";
@@ -53,7 +53,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** Schedules `#tick` for the end of the event loop turn. */
   #tickSoon: () => void;
   /** Copies of replicated batches, which are kept until the batches are written. */
-  readonly copies = new QueuedCopies();
+  readonly copies = new BatchBufferPool();
   /** Accepted batches and segment rolls that have not been written yet. */
   readonly #queue = new WriteQueue();
   readonly #writeBehind: WriteBehind;

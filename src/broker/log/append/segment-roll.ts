@@ -3,7 +3,7 @@ import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { segmentLimitBytes } from "../compact/compaction-disk-space.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import { syncDerivedFile } from "../files/small-files.js";
 import type { LogState } from "../log-state.js";
 import type { QueuedRoll } from "./write-queue.js";

@@ -1,7 +1,7 @@
 /** Syncs a segment together with what its recovery depends on, in the order that is safe across a power loss. */
 import { never } from "../../../platform/world/halt-guard.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import { LOST } from "../files/file-names.js";
 import type { Segment } from "../segment.js";
 import type { WriteBehind } from "./write-behind.js";

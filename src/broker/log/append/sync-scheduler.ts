@@ -3,7 +3,7 @@
  * in flight, and at most `parallel` in total.
  */
 import { SlowSyncs } from "../../../platform/world/slow-fsync-tracker.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
 
 export interface SyncTarget {

@@ -12,7 +12,7 @@
  *                     number, a segment's last offset, or a leader epoch's first offset that a replica may still need
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { assembleBatch, Section, varintBytes } from "../../../protocol/records/batch-builder.js";
+import { assembleBatch, RecordsSection, varintBytes } from "../../../protocol/records/build-batch.js";
 import { codecName, compress } from "../../../protocol/records/compression-codecs.js";
 import {
   DECOMPRESSED_MAX_BYTES,
@@ -253,7 +253,7 @@ function rebuild(header: BatchHeader, kept: Kept): Uint8Array {
 
 /** Re-encodes the records with `later` added to each timestamp delta, to match a new base timestamp. */
 function withTimestamps(section: Uint8Array, count: number, later: number): Uint8Array {
-  const out = new Section(section.length + count * 4 + 16);
+  const out = new RecordsSection(section.length + count * 4 + 16);
   const cursor = new RecordCursor(section, count);
   while (cursor.next()) {
     const timestampDelta = cursor.timestampDelta + later;

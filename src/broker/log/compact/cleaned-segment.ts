@@ -6,7 +6,7 @@ import { readBatchHeader } from "../../../protocol/records/batch.js";
 import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName, SWAP_END } from "../files/file-names.js";
 import { writeSmallFile, writeTail } from "../files/small-files.js";
 import { PacedJob } from "../pace/background-io-pacer.js";

@@ -9,14 +9,14 @@ import { DiskFault, isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { MemoryShare } from "../../../platform/world/memory-budget.js";
 import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
-import type { OffloadParameters, OwnWorker } from "../../../platform/world/side-effects-interface.js";
+import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
 import { checkSpace, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compactor-worker-job.js";
 import { segmentLimitBytes } from "./compaction-disk-space.js";
-import type { Corruption, Indexed, Rewritten } from "./index-and-rewrite-batches.js";
+import type { Corruption, Indexed, Rewritten } from "./chunk-compactor.js";
 import {
   type CompactionLimits,
   type CompactionParts,

@@ -12,9 +12,9 @@
 import { assert } from "../../../platform/base/assert.js";
 import { initCodecs } from "../../../protocol/records/compression-codecs.js";
 import { packOutput } from "../../../protocol/records/worker-job-output.js";
-import type { OffloadParameters, OffloadMemory } from "../../../platform/world/side-effects-interface.js";
+import type { OffloadParameters, OffloadMemory } from "../../../platform/world/world.js";
 import { AbortedData, type FilterRules, type LastRecord, type TransactionRange } from "./batch-filter.js";
-import { Compactor, type ChunkPlace } from "./index-and-rewrite-batches.js";
+import { ChunkCompactor, type ChunkRange } from "./chunk-compactor.js";
 
 /** The name under which `compactJob` is registered as a worker job. */
 export const COMPACT_JOB = "compact";
@@ -37,24 +37,24 @@ export async function compactJob(
     const { lastRecords } = readFacts(input, 0);
     const hashStart = [number("hash0"), number("hash1"), number("hash2"), number("hash3")];
     const options = { keysMaxBytes: number("keysMaxBytes"), hashStart };
-    memory.set(COMPACTOR, new Compactor(new AbortedData([]), lastRecords, options));
+    memory.set(COMPACTOR, new ChunkCompactor(new AbortedData([]), lastRecords, options));
     return NOTHING;
   }
   const compactor = memory.get(COMPACTOR);
-  assert(compactor instanceof Compactor, "a pass starts with the step begin");
-  const place = (): ChunkPlace => ({ from: number("from"), end: number("end") });
+  assert(compactor instanceof ChunkCompactor, "a pass starts with the step begin");
+  const range = (): ChunkRange => ({ from: number("from"), end: number("end") });
   switch (parameters["step"]) {
     case "aborted":
       compactor.aborted.replace(readFacts(input, Infinity).aborted);
       return NOTHING;
     case "index":
-      return packOutput(compactor.index(input, place(), number("dirtyFrom")), []);
+      return packOutput(compactor.index(input, range(), number("dirtyFrom")), []);
     case "decide":
       compactor.begin({ ...readRules(number), isEverywhere: parameters["isEverywhere"] === true });
       return NOTHING;
     default: {
       const left: Uint8Array[] = [];
-      const facts = compactor.rewrite(input, place(), parameters["closes"] === true, (batch) => void left.push(batch));
+      const facts = compactor.rewrite(input, range(), parameters["closes"] === true, (batch) => void left.push(batch));
       return packOutput(facts, left);
     }
   }

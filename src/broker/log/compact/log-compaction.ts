@@ -3,7 +3,7 @@
  *
  *   plan-pass.ts                  selects the segments
  *   compaction-pass.ts            reads and writes segments while the log stays in use
- *   index-and-rewrite-batches.ts  rewrites batches in a worker thread, using batch-filter.ts
+ *   chunk-compactor.ts  rewrites batches in a worker thread, using batch-filter.ts
  *   swap.ts                       replaces segments crash-safely
  *
  * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
@@ -157,7 +157,7 @@ export class LogCompaction {
     });
     const corruptFrom = state.corruption.awaitsReplay
       ? 0
-      : (state.corruption.ranges.find((place) => place.next > (state.segments[0]?.base ?? 0))?.base ?? Infinity);
+      : (state.corruption.ranges.find((range) => range.next > (state.segments[0]?.base ?? 0))?.base ?? Infinity);
     return compactable(views, { upTo, dirtyFrom, corruptFrom, nowMs, minCompactionLagMs });
   }
 

@@ -23,7 +23,7 @@ import type { CompactionParts } from "./types.js";
  * @returns the new segment
  */
 export async function swapIn(
-  { services, state, files, lane }: CompactionParts,
+  { services, state, files, taskQueue }: CompactionParts,
   old: readonly Segment[],
   cleaned: CleanedSegment,
 ): Promise<Segment> {
@@ -46,18 +46,18 @@ export async function swapIn(
   if (fresh.aborted !== null) fresh.aborted.renamedFile = txnFile;
   state.trackFile(txnFile);
   const renameIndex = (kind: string, from: string, to: string) =>
-    lane.retryWhileFull(() =>
+    taskQueue.retryWhileFull(() =>
       kind === "txnindex" ? txnFile.moveTo(path(kind, to), disk) : disk.rename(path(kind, from), path(kind, to)),
     );
 
   for (const kind of cleaned.indexKinds) await renameIndex(kind, ".cleaned", ".swap");
   for (const segment of [...old].reverse()) {
     const aside = files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`);
-    await lane.retryWhileFull(() => segment.file.moveAside(aside, disk));
+    await taskQueue.retryWhileFull(() => segment.file.moveAside(aside, disk));
     for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
   }
   await disk.syncDirectory(files.directory);
-  await lane.retryWhileFull(() => fresh.file.moveTo(path("log"), disk));
+  await taskQueue.retryWhileFull(() => fresh.file.moveTo(path("log"), disk));
   await disk.syncDirectory(files.directory);
   await disk.unlink(path(SWAP_END, ".cleaned"));
   for (const kind of cleaned.indexKinds) await renameIndex(kind, ".swap", "");

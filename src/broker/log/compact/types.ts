@@ -1,10 +1,10 @@
 /** The inputs and results of a compaction pass. */
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
-import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
+import type { IndexVerifier } from "../read/index-verifier.js";
 
 export interface CompactionLimits {
   /** The wall-clock time. */
@@ -29,8 +29,8 @@ export interface CompactionParts {
   readonly writer: LogWriter;
   /** Runs work in the log's serial queue, which orders changes to the segment list. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
-  readonly lane: LogTaskQueue;
-  readonly checks: IndexChecks;
+  readonly taskQueue: LogTaskQueue;
+  readonly checks: IndexVerifier;
 }
 
 /**

@@ -10,7 +10,7 @@ import { expiryOf } from "../../../platform/world/expiry-clocks.js";
 import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import { parsePartitionDirName } from "../files/file-names.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
@@ -20,7 +20,7 @@ import type { Segment } from "../segment.js";
 import { deletions, expiredSegments, type SegmentFacts } from "./retention.js";
 import { moveStartMarker, startMarkerName } from "./start-marker.js";
 import { checkSegmentEndOnce } from "../read/segment-end.js";
-import type { IndexChecks } from "../read/corrupt-index-rebuild.js";
+import type { IndexVerifier } from "../read/index-verifier.js";
 
 /** Retention drops this many segments in one turn of the event loop. */
 const ROUND_SEGMENTS_MAX = 1000;
@@ -37,7 +37,7 @@ export class LogStart {
     readonly state: LogState,
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
-    readonly lane: LogTaskQueue,
+    readonly taskQueue: LogTaskQueue,
     /** The offset of the start marker, if there is one. Changed only in the `#removing` queue. */
     private marker: number | null = null,
   ) {}
@@ -100,7 +100,7 @@ export class LogStart {
     this.#retry?.cancel();
     this.#retry = world.clock.after(FULL_RETRY_MS, () => {
       const again = async () => (this.state.closed ? undefined : this.#saveAgain());
-      world.own(this.lane.run(again), "saving the start of a log");
+      world.own(this.taskQueue.run(again), "saving the start of a log");
     });
   }
 
@@ -234,7 +234,7 @@ export class LogStart {
    * unverified ones. This may read whole segments, so it runs outside the log's serial queue.
    * @returns false if the log was truncated meanwhile, which makes the caller's high watermark stale
    */
-  async verifyExpired(checks: IndexChecks, nowMs: number, onCorrupt: (at: number) => void): Promise<boolean> {
+  async verifyExpired(checks: IndexVerifier, nowMs: number, onCorrupt: (at: number) => void): Promise<boolean> {
     const { state, services } = this;
     const { cuts } = state;
     const { cleanupDelete, retentionMs } = state.settings;

@@ -4,7 +4,7 @@
  * deleted. On a full disk, each write waits for space.
  */
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
@@ -37,7 +37,7 @@ export class Truncation {
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
     readonly logStart: LogStart,
-    readonly lane: LogTaskQueue,
+    readonly taskQueue: LogTaskQueue,
     readonly onCorrupt: (at: number) => void,
   ) {}
 
@@ -47,7 +47,7 @@ export class Truncation {
    */
   async truncateTo(to: number): Promise<void> {
     const state = this.state;
-    await this.lane.retryWhileFull(() => this.writer.settle());
+    await this.taskQueue.retryWhileFull(() => this.writer.settle());
     if (to < state.end) await unlessExhausted(() => restoreFirstSnapshot(state, this.files));
     const point = await this.#cutPoint(to);
     if (typeof point === "number") return this.onCorrupt(point);
@@ -57,7 +57,7 @@ export class Truncation {
       else if (!(await this.#cut(point))) return;
     }
     state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
-    await this.lane.retryWhileFull(() => this.files.saveEpochs(state));
+    await this.taskQueue.retryWhileFull(() => this.files.saveEpochs(state));
   }
 
   /**
@@ -89,10 +89,10 @@ export class Truncation {
   }
 
   async resetTo(start: number): Promise<void> {
-    await this.lane.retryWhileFull(() => this.writer.settle());
+    await this.taskQueue.retryWhileFull(() => this.writer.settle());
     this.state.clearEpochs();
     await this.#empty(start);
-    await this.lane.retryWhileFull(() => this.files.saveEpochs(this.state));
+    await this.taskQueue.retryWhileFull(() => this.files.saveEpochs(this.state));
   }
 
   /**
@@ -100,17 +100,17 @@ export class Truncation {
    * separate them. The leader epochs are written last: the leader restarts a tiered log that has none.
    */
   async restartAt(point: ResumePoint): Promise<void> {
-    const { state, files, lane } = this;
-    await lane.retryWhileFull(() => this.writer.settle());
+    const { state, files, taskQueue } = this;
+    await taskQueue.retryWhileFull(() => this.writer.settle());
     if (state.start < state.end) await this.#emptyInPlace(); // frees disk space for the snapshot
     if (point.offset < state.start) await this.logStart.removeDropped(); // which would otherwise remove the snapshot
     state.clearEpochs();
-    await lane.retryWhileFull(() => files.saveEpochs(state));
-    await lane.retryWhileFull(() => saveResumePoint(state, files, point));
+    await taskQueue.retryWhileFull(() => files.saveEpochs(state));
+    await taskQueue.retryWhileFull(() => saveResumePoint(state, files, point));
     await this.#empty(point.offset, true);
     await this.#rebuildProducers();
     for (const { epoch, start } of point.epochs) state.beginEpoch(epoch, start);
-    await lane.retryWhileFull(() => files.saveEpochs(state));
+    await taskQueue.retryWhileFull(() => files.saveEpochs(state));
   }
 
   /** Keeps the state of the producers that wrote below the log start, because they may still retry. */
@@ -120,7 +120,7 @@ export class Truncation {
     const point = isInSegment ? await resumePointAt(state, files, state.start) : null;
     const isSaved = point === null || (await unlessExhausted(() => saveResumePoint(state, files, point)));
     await this.#empty(state.start, true);
-    if (!isSaved) await this.lane.retryWhileFull(() => saveResumePoint(state, files, point));
+    if (!isSaved) await this.taskQueue.retryWhileFull(() => saveResumePoint(state, files, point));
     await this.#rebuildProducers();
   }
 
@@ -156,10 +156,12 @@ export class Truncation {
     const quarantined = this.#hasCorruptionFrom(to);
     // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
     if (segment.file.isLinked && !segment.file.isMissing)
-      await this.lane.retryWhileFull(() => replaceByCopy(this.services, segment.file));
-    await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
-    const place = { end: point.end, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
-    const kept = await this.services.searches.later(truncatedSegment(indexes, segment, place));
+      await this.taskQueue.retryWhileFull(() => replaceByCopy(this.services, segment.file));
+    await this.taskQueue.retryWhileFull(() =>
+      this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base),
+    );
+    const cut = { end: point.end, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
+    const kept = await this.services.searches.later(truncatedSegment(indexes, segment, cut));
     if (typeof kept === "number") {
       this.onCorrupt(Math.max(kept, this.state.start));
       return false;
@@ -173,17 +175,18 @@ export class Truncation {
     segment.file.removePlaceholders(segment.written);
     const rest = { file: segment.file, from: segment.written, to: segment.file.size() };
     if (quarantined && rest.from < rest.to)
-      await this.lane.retryWhileFull(() =>
+      await this.taskQueue.retryWhileFull(() =>
         quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest),
       );
     await this.#removeSegments(gone, quarantined);
     await disk.syncDirectory(this.files.directory);
     if (segment.file.size() > segment.written)
-      await this.lane.retryWhileFull(() => segment.file.truncate(segment.written));
+      await this.taskQueue.retryWhileFull(() => segment.file.truncate(segment.written));
     await segment.file.sync();
-    await this.lane.retryWhileFull(() => indexes.write(segment));
+    await this.taskQueue.retryWhileFull(() => indexes.write(segment));
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
-    await this.lane.retryWhileFull(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
+    // the same applies to transaction indexes
+    await this.taskQueue.retryWhileFull(() => this.files.saveAborted(this.state));
     await this.#rebuildProducers();
     if (segment.aborted?.isCorrupt === true) this.onCorrupt(this.state.end - 1); // the repair rebuilds the index
     return true;
@@ -206,18 +209,18 @@ export class Truncation {
       },
     };
     corruption.skipInReplay(at.snapshots.findLast((one) => one <= at.upTo) ?? 0);
-    const producers = await this.lane.retryWhileFull(() => rebuildProducers(this.services, at));
+    const producers = await this.taskQueue.retryWhileFull(() => rebuildProducers(this.services, at));
     this.state.replaceProducers(producers);
   }
 
   /** Removes all batches; the next one begins at `start`. */
   async #empty(start: number, keepsSnapshot = false): Promise<void> {
     const quarantined = this.#hasCorruptionFrom(this.state.start);
-    await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
+    await this.taskQueue.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
     // A lower offset must wait until the segments are gone, or recovery would report missing files before them.
     const first = Math.max(start, this.state.start);
-    await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, first));
+    await this.taskQueue.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, first));
     this.logStart.dropSegments(); // drops any segment that was still being sealed when the start passed it
     // Delete them now: after a crash, they would appear to be part of the new log, followed by a gap.
     await this.logStart.removeDropped();
@@ -234,18 +237,18 @@ export class Truncation {
     await this.#removeSegments(gone, quarantined);
     await this.services.disk.syncDirectory(this.files.directory);
     if (start < first)
-      await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
+      await this.taskQueue.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
     await this.files.removeSnapshots(isStale);
     await this.files.compacted.remove(); // only after all compacted segments are gone
     this.state.forgetCompaction();
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
-      await this.lane.retryWhileFull(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
-    await this.lane.retryWhileFull(() => this.services.files.create(segment.file));
+      await this.taskQueue.retryWhileFull(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
+    await this.taskQueue.retryWhileFull(() => this.services.files.create(segment.file));
     await this.services.disk.syncDirectory(this.files.directory);
   }
 
   #hasCorruptionFrom(from: number): boolean {
-    return this.state.corruption.ranges.some((place) => place.next > from);
+    return this.state.corruption.ranges.some((cut) => cut.next > from);
   }
 
   /** Deletes or quarantines the segments, newest first. */
@@ -256,7 +259,7 @@ export class Truncation {
       segment.file.retire();
       const { path } = segment.file;
       if (quarantined && segment.written > 0 && (await disk.exists(path)))
-        await this.lane.retryWhileFull(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
+        await this.taskQueue.retryWhileFull(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
       // Without this sync, a power loss could restore this segment but not its predecessor.
       if (segment !== gone[0]) await disk.syncDirectory(this.files.directory);

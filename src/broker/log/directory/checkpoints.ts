@@ -11,11 +11,11 @@
  * On a full disk, durable updates throw DiskFault "full". The in-memory offsets still change, and the next checkpoint
  * retries the write.
  */
-import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { CLEANED, decodeCheckpoint, encodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "./checkpoint-file.js";
 import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 import { readAroundErrors } from "../files/unreadable-sectors.js";
@@ -65,13 +65,13 @@ export class Checkpoints {
   readonly #recoveryPoints: Map<string, number>;
   readonly #logStarts: Map<string, number>;
   readonly #cleaned: Map<string, number>;
-  readonly #saveRecoveryPoints: Coalesced;
-  readonly #saveLogStarts: Coalesced;
-  readonly #saveCleaned: Coalesced;
+  readonly #saveRecoveryPoints: CoalescedTask;
+  readonly #saveLogStarts: CoalescedTask;
+  readonly #saveCleaned: CoalescedTask;
   /** Logs that have to be saved for the next checkpoint. */
   readonly #changed = new Set<CheckpointedLog>();
   /** The writes that the next checkpoint must perform, because they failed or were deferred. */
-  readonly #owed = new Set<Coalesced>();
+  readonly #owed = new Set<CoalescedTask>();
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -86,7 +86,7 @@ export class Checkpoints {
     for (const name of this.#cleaned.keys())
       if (DUE_PREFIX.test(name) && name !== this.#dueName(name.replace(DUE_PREFIX, ""))) this.#cleaned.delete(name);
     const saver = (name: string, offsets: ReadonlyMap<string, number>) => {
-      const save: Coalesced = new Coalesced(async () => {
+      const save: CoalescedTask = new CoalescedTask(async () => {
         try {
           const bytes = encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS });
           await writeFileAtomically(space.disk, `${space.path}/${name}`, bytes);

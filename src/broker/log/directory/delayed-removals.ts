@@ -4,8 +4,8 @@
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import type { Reclaimer } from "../pace/disk-space-reclaimer.js";
+import type { World } from "../../../platform/world/world.js";
+import type { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
 import type { DiskSpaceState } from "./free-space-levels.js";
 
 /** The limit on concurrent removals. Unlinking a large file ties up a pool thread that reads and syncs need. */
@@ -21,7 +21,7 @@ export class DelayedRemovals {
   constructor(
     readonly world: World,
     readonly space: DiskSpaceState,
-    readonly reclaimer: Reclaimer,
+    readonly reclaimer: DiskSpaceReclaimer,
   ) {
     space.onChange(() => {
       if (space.level !== "ample") for (const remove of [...this.#waiting.keys()]) this.#begin(remove);

@@ -1,5 +1,5 @@
 /** The options of a log directory, and the services that its logs share: checkpoints, files, buffers and syncs. */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Disk } from "../../../platform/world/disk.js";
@@ -7,20 +7,20 @@ import type { MemoryPool } from "../../../platform/world/memory-backpressure-poo
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
-import type { Reclaimer } from "../pace/disk-space-reclaimer.js";
+import type { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
 import type { Searches } from "../read/sync-or-async-search.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
 import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
 import type { Reserve } from "./free-space-levels.js";
-import { PageCache } from "../read/index-page-cache.js";
+import { IndexPageCache } from "../read/index-page-cache.js";
 import { CacheTraffic } from "../read/page-cache-residency-estimate.js";
 
 /** Creates the caches that all log directories of a node share. */
 export function nodeCaches({ memoryBudget }: World) {
   return {
-    indexPages: new PageCache(memoryBudget.shares["index-cache"]),
+    indexPages: new IndexPageCache(memoryBudget.shares["index-cache"]),
     cacheTraffic: new CacheTraffic(memoryBudget),
   };
 }
@@ -55,7 +55,7 @@ export interface DirectoryServices {
   readonly searches: Searches;
   readonly syncs: SyncScheduler;
   readonly pacer: Pacer;
-  readonly reclaimer: Reclaimer;
+  readonly reclaimer: DiskSpaceReclaimer;
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;
   readonly diskSpace: DiskSpaceMonitor;

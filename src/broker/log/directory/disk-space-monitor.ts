@@ -6,12 +6,12 @@
  * A disk-full error overrides all measurements: the level stays "none" until the ballast file is restored and a new
  * file can be written.
  */
-import { Coalesced } from "../../../platform/base/coalesce-calls.js";
-import { Ballast } from "../../../platform/world/disk-space-reserve.js";
+import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
+import { BallastFile } from "../../../platform/world/ballast-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { spaceOf, type Disk } from "../../../platform/world/disk.js";
 import { withBallast } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { markUnsynced } from "./disk-error-marker-file.js";
 import {
   bytesToNextLevel,
@@ -42,11 +42,11 @@ export class DiskSpaceMonitor implements DiskSpaceState {
    * leaves the remaining ballast for essential writes.
    */
   isFull = false;
-  readonly ballast: Ballast;
+  readonly ballast: BallastFile;
   /** The `Disk` to use for all writes to this directory. */
   readonly disk: Disk;
   readonly #listeners = new Set<() => void>();
-  readonly #measuring = new Coalesced(() => this.#measure());
+  readonly #measuring = new CoalescedTask(() => this.#measure());
   /** The bytes that logs have accepted but not yet written. */
   #queuedBytes = 0;
   #writtenBytes = 0;
@@ -62,7 +62,7 @@ export class DiskSpaceMonitor implements DiskSpaceState {
     readonly path: string,
     readonly reserve: () => Reserve,
   ) {
-    const ballast = (this.ballast = new Ballast(world.disk, path));
+    const ballast = (this.ballast = new BallastFile(world.disk, path));
     const isBulk = (file: string) => BULK.test(file);
     this.disk = withBallast(world.disk, world.clock, {
       ballast,

@@ -11,12 +11,12 @@ import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atom
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
 import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
 import { MemoryPool } from "../../../platform/world/memory-backpressure-pool.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HIGH_WATERMARKS, decodeCheckpoint, encodeCheckpoint } from "./checkpoint-file.js";
 import { Checkpoints } from "./checkpoints.js";
 import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
-import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
 import { startDirectory, writeCleanShutdown, type DirectoryState } from "./startup-checks.js";
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
@@ -26,7 +26,7 @@ import { hasRecords, listStrays, readTopicId } from "./partition-directory.js";
 import { UnusableLogDirectory } from "./directory-owner.js";
 import { Journal } from "../journal/journal.js";
 import { Pacer } from "../pace/background-io-pacer.js";
-import { Reclaimer } from "../pace/disk-space-reclaimer.js";
+import { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
 import { IndexFiles } from "../read/index-files.js";
 import { META_PROPERTIES, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import {
@@ -39,7 +39,7 @@ import {
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
 import { Searches } from "../read/sync-or-async-search.js";
-import { partitionOf, type Unrecovered } from "./unrecovered-logs.js";
+import { partitionOf, type UnrecoveredLogs } from "./unrecovered-logs.js";
 import type { UnreportedCrash } from "./unreported-crash.js";
 import { nodeCaches, type DirectoryServices, type LogDirectoryOptions } from "./directory-services.js";
 import type { DiskSpaceState } from "./free-space-levels.js";
@@ -80,14 +80,14 @@ export class LogDirectory {
   readonly #world: World;
   readonly #lock: DiskLock;
   readonly #sameBoot: boolean;
-  readonly #unrecovered: Unrecovered;
+  readonly #unrecovered: UnrecoveredLogs;
   readonly #checkpoints: Checkpoints;
   readonly services: DirectoryServices;
   readonly #logs = new Map<string, PartitionLog>();
   /** Newly created partition directories whose log could not be opened yet, for lack of descriptors or disk space. */
   readonly #unopened = new Set<string>();
   readonly #removals: DelayedRemovals;
-  readonly #syncRoot: Coalesced;
+  readonly #syncRoot: CoalescedTask;
   readonly #opens = new Semaphore(OPENS_MAX.all);
   readonly #recoveries = new Semaphore(OPENS_MAX.recovering);
   readonly #writes = new Semaphore(SMALL_WRITES_MAX);
@@ -111,9 +111,9 @@ export class LogDirectory {
     this.#sameBoot = state.sameBoot;
     this.#unrecovered = state.unrecovered;
     this.#checkpoints = new Checkpoints(state.space, state.checkpoints, options.checkpointMs ?? 5000);
-    this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
+    this.#syncRoot = new CoalescedTask(() => disk.syncDirectory(this.path));
     const pacer = new Pacer(world.clock, state.space);
-    const reclaimer = new Reclaimer(world, state.space, pacer);
+    const reclaimer = new DiskSpaceReclaimer(world, state.space, pacer);
     this.#removals = new DelayedRemovals(world, state.space, reclaimer);
     this.#directoryNames = new DirectoryNames(disk);
     const { "record-cache": cache, responses } = world.memoryBudget.shares;

@@ -7,7 +7,7 @@ import { override } from "../../../platform/base/method-override-proxy.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
 import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { decodeCheckpoint } from "./checkpoint-file.js";
 import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
 import { UnusableLogDirectory } from "./directory-owner.js";
@@ -24,7 +24,7 @@ import { writeMarkerFile } from "../files/small-files.js";
 import { redoJournal } from "../journal/redo.js";
 import { DEFAULT_RESERVE, type Reserve } from "./free-space-levels.js";
 import { DiskSpaceMonitor } from "./disk-space-monitor.js";
-import { listPartitionDirectories, Unrecovered } from "./unrecovered-logs.js";
+import { listPartitionDirectories, UnrecoveredLogs } from "./unrecovered-logs.js";
 import { UnreportedCrash } from "./unreported-crash.js";
 import { readAroundErrors } from "../files/unreadable-sectors.js";
 
@@ -48,7 +48,7 @@ export interface DirectoryState {
   readonly previousBrokerEpoch: bigint;
   readonly crash: UnreportedCrash;
   readonly sameBoot: boolean;
-  readonly unrecovered: Unrecovered;
+  readonly unrecovered: UnrecoveredLogs;
   readonly checkpoints: FoundCheckpoints;
 }
 
@@ -86,7 +86,7 @@ async function readDirectory(world: World, options: DirectoryOwner, space: DiskS
     // If this write fails, the next startup treats a crash of this process as a power failure.
     if (!sameBoot) await unlessExhausted(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
   };
-  const unrecovered = new Unrecovered(clean === null ? await listPartitionDirectories(disk, path) : [], saveBootId);
+  const unrecovered = new UnrecoveredLogs(clean === null ? await listPartitionDirectories(disk, path) : [], saveBootId);
   if (unrecovered.count === 0) await saveBootId();
   const checkpoints = await readCheckpoints(world, path);
   const isClean = clean !== null && checkpoints.recoveryPoints !== null;

@@ -6,7 +6,7 @@
 import type { Disk } from "../../../platform/world/disk.js";
 import { parsePartitionDirName } from "../files/file-names.js";
 
-export class Unrecovered {
+export class UnrecoveredLogs {
   readonly #keys: Set<string>;
 
   /**

@@ -110,9 +110,9 @@ export class FilePool {
    * data stay open, so that no write error is missed.
    */
   #evict(): void {
-    let looks = this.#open.size >= this.#limit ? this.#open.size * 2 : 0;
+    let attemptsLeft = this.#open.size >= this.#limit ? this.#open.size * 2 : 0;
     for (const [file, handle] of this.#open) {
-      if (looks-- <= 0 || this.#open.size < this.#limit) return;
+      if (attemptsLeft-- <= 0 || this.#open.size < this.#limit) return;
       this.#open.delete(file);
       if (file.used || file.dirty) {
         file.used = false;

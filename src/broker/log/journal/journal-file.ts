@@ -5,7 +5,7 @@
 import { InvariantError } from "../../../platform/base/assert.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import {
   beginEntry,

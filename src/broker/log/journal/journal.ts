@@ -9,7 +9,7 @@
  *   other half   header                         receives frames while the first half is checkpointed
  *
  * A generation is one use of a half, and its members are the logs that depend on it. The generation ends when the half
- * is full or a member has to leave. A checkpoint (paced-segment-syncs.ts) follows: every member syncs its segment, and
+ * is full or a member has to leave. A checkpoint (journal-checkpoint.ts) follows: every member syncs its segment, and
  * only then are the frames discarded. A log leaves the journal before any change other than an append, so a replay
  * never restores removed bytes. Whenever the journal cannot accept a sync request, the log syncs its segment directly.
  */
@@ -23,7 +23,7 @@ import { SlowSyncs } from "../../../platform/world/slow-fsync-tracker.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
-import { Checkpoint } from "./paced-segment-syncs.js";
+import { JournalCheckpoint } from "./journal-checkpoint.js";
 import { SpaceReservation } from "./space-reservation.js";
 import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";
@@ -94,7 +94,7 @@ interface Generation {
   /** The timer that closes the generation for `waitForCheckpoint`. */
   deadline: Timer | null;
   /** Null until the generation has ended. */
-  checkpoint: Checkpoint | null;
+  checkpoint: JournalCheckpoint | null;
 }
 
 const isCheckpointed = ({ checkpoint }: Generation): boolean => checkpoint?.isFinished === true;
@@ -319,7 +319,7 @@ export class Journal {
       const { dirtyVersion } = log; // later bytes belong to the other half
       return () => log.syncSegment(dirtyVersion);
     });
-    const checkpoint = (generation.checkpoint = new Checkpoint(this.services.world.clock));
+    const checkpoint = (generation.checkpoint = new JournalCheckpoint(this.services.world.clock));
     this.#advanceCheckpoints();
     return checkpoint.run(syncs, FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
   }

@@ -7,7 +7,7 @@ import { asBuffer } from "../../../platform/base/bytes.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, openUnlessMissing, type Disk, type DiskFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { listPartitionDirectories } from "../directory/unrecovered-logs.js";
 import { markDiscarded } from "../directory/unreported-crash.js";
 import { JOURNAL_HALVES, JOURNAL_SPACE, LOST } from "../files/file-names.js";

@@ -4,7 +4,7 @@
  * filled the disk, so a ballast file occupies as much space as the logs may buffer.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
-import { Ballast } from "../../../platform/world/disk-space-reserve.js";
+import { BallastFile } from "../../../platform/world/ballast-file.js";
 import { JOURNAL_SPACE } from "../files/file-names.js";
 import type { JournalServices } from "./journal-file.js";
 
@@ -13,7 +13,7 @@ const BLOCK_BYTES = 4096;
 
 export class SpaceReservation {
   /** The file that occupies the reserved space. */
-  readonly #ballast: Ballast;
+  readonly #ballast: BallastFile;
   /** The disk space that the currently buffered bytes will require. */
   #usedBytes = 0;
 
@@ -23,7 +23,7 @@ export class SpaceReservation {
     bytes: number,
   ) {
     const { world, diskSpace } = services;
-    this.#ballast = new Ballast(world.disk, diskSpace.path, { name: JOURNAL_SPACE, bytes });
+    this.#ballast = new BallastFile(world.disk, diskSpace.path, { name: JOURNAL_SPACE, bytes });
     this.#ballast.refill(diskSpace.freeBytes);
     diskSpace.take(this.#ballast.bytes);
     diskSpace.written(this.#ballast.bytes);

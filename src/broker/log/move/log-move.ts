@@ -16,7 +16,7 @@
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { isFull } from "../../../platform/world/disk.js";
 import { tryRenameDirectory } from "../../../platform/world/move-directory.js";
-import { CompactedMark } from "../compact/compacted-offset-checkpoint.js";
+import { CompactionCheckpoint } from "../compact/compaction-checkpoint.js";
 import { isDeleted, segmentName } from "../files/file-names.js";
 import { writeMarkerFile, writeSmallFile } from "../files/small-files.js";
 import { KEEP_UP } from "../pace/background-io-pacing-rules.js";
@@ -232,7 +232,7 @@ export class LogMove {
     const { log, source, target } = this;
     const { services, state, files, writer, appender } = log.parts;
     files.directory = target.path(log.key);
-    files.compacted = new CompactedMark(target.services.disk, files.directory);
+    files.compacted = new CompactionCheckpoint(target.services.disk, files.directory);
     files.compacted.raise(state.compactedTo); // queued batches may have raised the compaction mark
     state.finishMove();
     for (const segment of state.segments)
@@ -257,7 +257,7 @@ export class LogMove {
       const entered = new Promise<void>((enter) => {
         this.#endWait = enter;
         if (this.#isInterrupted) enter();
-        else void this.log.parts.lane.run(() => (enter(), left));
+        else void this.log.parts.taskQueue.run(() => (enter(), left));
       });
       await this.source.wait(entered);
       if (this.#isInterrupted) throw new MoveEnded("cancelled");

@@ -56,7 +56,7 @@ export async function finishMoves(
   sides: readonly MoveDirectory[],
   isComplete: boolean,
 ): Promise<readonly InterruptedMove[]> {
-  const found = await Promise.all(sides.map((side) => side.wait(look(side))));
+  const found = await Promise.all(sides.map((side) => side.wait(inspect(side))));
   const logCopies = found.flatMap((one) => one.directories);
   const kept = new Map<string, LogCopy>();
   for (const [future, copies] of groupBy(logCopies, (one) => one.future)) {
@@ -76,7 +76,7 @@ export async function finishMoves(
   return [...interrupted.values()];
 }
 
-async function look(side: MoveDirectory) {
+async function inspect(side: MoveDirectory) {
   const { disk, world } = side.services;
   const names = (await disk.list(side.directory.path)).flatMap(({ kind, name }) => (kind === "directory" ? name : []));
   const logCopies: LogCopy[] = [];

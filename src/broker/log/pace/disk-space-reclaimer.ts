@@ -9,7 +9,7 @@
  */
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type PinnedFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import { STEP_MIN_BYTES } from "./background-io-pacing-rules.js";
 import { PacedJob, type Pacer } from "./background-io-pacer.js";
@@ -19,7 +19,7 @@ export const PINNED_MAX = 16;
 /** Keeps one file queued while another shrinks, so that a backlog is paced as one continuous job. */
 const READY_BELOW = 2;
 
-export class Reclaimer {
+export class DiskSpaceReclaimer {
   /** The unlinked files whose space is not yet free. The first one is being shrunk. */
   readonly #queue: PinnedFile[] = [];
   #pinned = 0;

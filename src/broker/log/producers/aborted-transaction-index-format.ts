@@ -3,7 +3,7 @@
  * format.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { CodecError } from "../../../protocol/records/compression-error.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
 import { readControlRecord } from "../../../protocol/records/control-records.js";
 import { readRecords, RecordFault } from "../../../protocol/records/record-reader.js";
 

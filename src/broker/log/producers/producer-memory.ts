@@ -1,6 +1,6 @@
 /** Accounts for the memory used by producer state in all leader and follower logs of a broker. */
 import type { MemoryShare } from "../../../platform/world/memory-budget.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ProducerKey } from "./producer-table.js";
 
 /** The memory per producer and partition: a table row and its Map entry. */

@@ -10,7 +10,7 @@
  * `usedMs` of 0 means that expiry counts from the time at which the snapshot is loaded.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { Producers } from "./producer-state.js";
+import { ProducerStateManager } from "./producer-state-manager.js";
 import { BATCH, BATCH_BYTES, CACHED_BATCHES, copyWords, getLong, producerKey, ROW, setLong } from "./producer-table.js";
 
 const VERSION = 1;
@@ -30,7 +30,7 @@ type Steps<Result> = Generator<void, Result>;
 
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-export function encodeSnapshot({ table }: Producers): Buffer {
+export function encodeSnapshot({ table }: ProducerStateManager): Buffer {
   const bytes = Buffer.alloc(ENTRIES_AT + table.size * ENTRY_BYTES);
   const view = viewOf(bytes);
   view.setInt16(0, VERSION);
@@ -52,7 +52,7 @@ export function encodeSnapshot({ table }: Producers): Buffer {
 }
 
 /** Encodes the `.producers` file, which holds the state that Kafka's snapshot format lacks. */
-export function encodeBatches({ table, expiredBelow, transactions: { ended } }: Producers): Buffer {
+export function encodeBatches({ table, expiredBelow, transactions: { ended } }: ProducerStateManager): Buffer {
   const { size } = table;
   let pairAt = BATCHES_AT;
   let withBatches = 0;
@@ -95,17 +95,21 @@ const areBatchesIntact = (bytes: Uint8Array): boolean =>
   bytes.length >= BATCHES_AT && viewOf(bytes).getUint32(0) === crc32c(bytes.subarray(4));
 
 /** Returns null for a corrupt file. The state can then be rebuilt from an older snapshot and the log. */
-export function decodeSnapshot(bytes: Uint8Array, nowMs: number): Producers | null {
+export function decodeSnapshot(bytes: Uint8Array, nowMs: number): ProducerStateManager | null {
   return finish(readEntries(bytes, nowMs));
 }
 
 /** Adds what `encodeBatches` saved. @returns false if the file is corrupt or belongs to another snapshot */
-export function restoreBatches(producers: Producers, bytes: Uint8Array): boolean {
+export function restoreBatches(producers: ProducerStateManager, bytes: Uint8Array): boolean {
   return finish(readDetails(producers, bytes));
 }
 
 /** Decodes both files step by step. @returns null if either is unusable */
-export function* readProducers(snapshot: Uint8Array, batches: Uint8Array, nowMs: number): Steps<Producers | null> {
+export function* readProducers(
+  snapshot: Uint8Array,
+  batches: Uint8Array,
+  nowMs: number,
+): Steps<ProducerStateManager | null> {
   const producers = yield* readEntries(snapshot, nowMs);
   return producers !== null && (yield* readDetails(producers, batches)) ? producers : null;
 }
@@ -117,7 +121,7 @@ function finish<Result>(steps: Steps<Result>): Result {
   }
 }
 
-function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null> {
+function* readEntries(bytes: Uint8Array, nowMs: number): Steps<ProducerStateManager | null> {
   const view = viewOf(bytes);
   if (
     !isSnapshotIntact(bytes) ||
@@ -125,7 +129,7 @@ function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null>
     bytes.length !== ENTRIES_AT + view.getInt32(CHECKED_FROM) * ENTRY_BYTES
   )
     return null;
-  const producers = new Producers();
+  const producers = new ProducerStateManager();
   for (let at = ENTRIES_AT; at < bytes.length; at += ENTRY_BYTES) {
     const openSince = getLong(view, at + ENTRY.openSince);
     const last = {
@@ -147,7 +151,7 @@ function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null>
   return producers;
 }
 
-function* readDetails(producers: Producers, bytes: Uint8Array): Steps<boolean> {
+function* readDetails(producers: ProducerStateManager, bytes: Uint8Array): Steps<boolean> {
   const view = viewOf(bytes);
   if (!areBatchesIntact(bytes)) return false;
   const { table } = producers;

@@ -3,7 +3,7 @@
  * that will not have them. It needs no disk space, and does not fail because of a corrupt or missing file.
  */
 import { DiskFault } from "../../../platform/world/disk.js";
-import type { DerivedFiles } from "../files/snapshot-and-checkpoint-files.js";
+import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogState } from "../log-state.js";
 import { scanStart, segmentOf } from "../read/find-batch.js";
 import { scanSegment, type Visit } from "../recover/batch-scan.js";
@@ -11,14 +11,14 @@ import { scanIntact } from "../recover/find-first-corrupt-batch.js";
 import { loadSnapshot } from "../recover/rebuild-producers-and-transactions.js";
 import { LogError } from "../types.js";
 import { readMarker } from "./aborted-transaction-index-format.js";
-import { Producers } from "./producer-state.js";
+import { ProducerStateManager } from "./producer-state-manager.js";
 
 /**
  * The state after all batches that end below `at`, which may lie within a batch. The result is not counted in the
  * broker's memory, and needs no `release`.
  * @throws LogError "closed"
  */
-export async function producersAt(log: LogState, files: DerivedFiles, at: number): Promise<Producers> {
+export async function producersAt(log: LogState, files: DerivedFiles, at: number): Promise<ProducerStateManager> {
   return (await replay(log, files, at).catch(nullIfUnreadable)) ?? rewindProducers(log, at);
 }
 
@@ -27,7 +27,11 @@ export async function producersAt(log: LogState, files: DerivedFiles, at: number
  * snapshots, so those that it has are complete.
  * @returns null if the files lack it
  */
-export async function savedProducersAt(log: LogState, files: DerivedFiles, at: number): Promise<Producers | null> {
+export async function savedProducersAt(
+  log: LogState,
+  files: DerivedFiles,
+  at: number,
+): Promise<ProducerStateManager | null> {
   const { services } = log;
   for (const later of files.snapshots.filter((one) => one >= at && one <= log.end)) {
     const found = await loadSnapshot(services, files.directory, [later], services.world.clock.wallMs());
@@ -46,15 +50,20 @@ function nullIfUnreadable(error: unknown): null {
  * five batches or raised its epoch, but the batches from `at` on restore that producer.
  * @throws LogError "closed"
  */
-export async function rewindProducers(log: LogState, at: number): Promise<Producers> {
+export async function rewindProducers(log: LogState, at: number): Promise<ProducerStateManager> {
   log.checkOpen();
   // A transaction may have ended in a batch that recovery skipped. If it has not, its next batch opens it again.
   return await rewind(log, log.producers, at, at <= (log.corruption.unreplayedFrom ?? Infinity));
 }
 
 /** Like `rewindProducers`, for any later state. @param keepsOpen whether its open transactions are reliable */
-export async function rewind(log: LogState, later: Producers, at: number, keepsOpen: boolean): Promise<Producers> {
-  const rewound = new Producers();
+export async function rewind(
+  log: LogState,
+  later: ProducerStateManager,
+  at: number,
+  keepsOpen: boolean,
+): Promise<ProducerStateManager> {
+  const rewound = new ProducerStateManager();
   rewound.expiredBelow = Math.min(at, later.expiredBelow);
   await log.services.world.slices.forEach("loading producers", later.entries(), ([id, now]) => {
     const batches = now.batches.filter(({ lastOffset }) => lastOffset < at);
@@ -69,8 +78,8 @@ export async function rewind(log: LogState, later: Producers, at: number, keepsO
  * Prepares a state of this log for another broker. Times of last use are removed, because the other clock may be ahead
  * of this one. Expiry then starts again, so the producers that have since expired are left out.
  */
-export async function forAnotherClock(log: LogState, state: Producers): Promise<Producers> {
-  const copy = new Producers();
+export async function forAnotherClock(log: LogState, state: ProducerStateManager): Promise<ProducerStateManager> {
+  const copy = new ProducerStateManager();
   const mayBeLive = (id: bigint) => log.producers.has(id) || log.corruption.unreplayedFrom !== null;
   copy.expiredBelow = state.expiredBelow;
   for (const ended of state.transactions.ended) copy.transactions.restoreEnded(ended);
@@ -82,7 +91,7 @@ export async function forAnotherClock(log: LogState, state: Producers): Promise<
 }
 
 /** @returns null if there is no snapshot to begin with, a batch is corrupt, or the segments have changed meanwhile */
-async function replay(log: LogState, files: DerivedFiles, at: number): Promise<Producers | null> {
+async function replay(log: LogState, files: DerivedFiles, at: number): Promise<ProducerStateManager | null> {
   const { services, layout } = log;
   const segments = [...log.segments];
   const first = segments[0]?.base ?? 0;
@@ -90,7 +99,7 @@ async function replay(log: LogState, files: DerivedFiles, at: number): Promise<P
   const usable = files.snapshots.filter((one) => one >= first && one <= at);
   const snapshot = await loadSnapshot(services, files.directory, usable, nowMs);
   if (snapshot === null && first > 0) return null;
-  const { offset: from, producers } = snapshot ?? { offset: 0, producers: new Producers() };
+  const { offset: from, producers } = snapshot ?? { offset: 0, producers: new ProducerStateManager() };
   if (from < at && at > log.writtenEnd) return null;
   const visit: Visit = (header, _position, bytes, begin) => {
     if (header.lastOffset >= at) return false;

@@ -25,7 +25,7 @@
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { AppendError, LeaderAppend, OrderFacts } from "../types.js";
-import { addSequence, firstSequence, precedes, type Producer, type Verdict } from "./producer-state.js";
+import { addSequence, firstSequence, precedes, type Producer, type SequenceCheck } from "./producer-state-manager.js";
 import type { VerificationGuards } from "./verification-guards.js";
 
 export interface ProducerLookup {
@@ -43,7 +43,7 @@ type Retry = {
   readonly isPrecaution: boolean;
 };
 
-const APPEND: Verdict = { kind: "append" };
+const APPEND: SequenceCheck = { kind: "append" };
 
 /** Applies the table above. Has no side effects. */
 export function decideBatch(
@@ -51,7 +51,7 @@ export function decideBatch(
   producers: ProducerLookup,
   context: BatchContext,
   segmentBytes: number,
-): Verdict | Retry {
+): SequenceCheck | Retry {
   const hasProducer = header.producerId >= 0n;
   const known = hasProducer ? producers.get(header.producerId) : undefined;
   if (context.origin === "coordinator")
@@ -84,7 +84,7 @@ function mayOvertake(sequence: number, order: OrderFacts): boolean {
 }
 
 /** Detects duplicates and out-of-order sequences (rows 3 and 4). */
-function checkNextSequence(header: BatchHeader, known: Readonly<Producer>): Verdict | null {
+function checkNextSequence(header: BatchHeader, known: Readonly<Producer>): SequenceCheck | null {
   const { producerEpoch, baseSequence } = header;
   if (producerEpoch !== known.epoch)
     return producerEpoch > known.epoch && known.epoch >= 0 && baseSequence !== 0
@@ -108,7 +108,7 @@ function checkTransaction(
   known: Readonly<Producer> | undefined,
   { guards }: ProducerLookup,
   { origin, guard = null }: BatchContext,
-): Verdict | null {
+): SequenceCheck | null {
   const { producerId: id, producerEpoch: epoch, transactional } = header;
   if (known !== undefined && epoch < known.epoch)
     return reject("INVALID_PRODUCER_EPOCH", `epoch ${epoch} of producer ${id} is older than ${known.epoch}`);
@@ -124,7 +124,7 @@ function checkTransaction(
 }
 
 /** Checks the sequence of a producer that has no previous batch in this partition (rows 8 and 9). */
-function checkFirstSequence(header: BatchHeader, { guard }: BatchContext, order?: OrderFacts): Verdict | null {
+function checkFirstSequence(header: BatchHeader, { guard }: BatchContext, order?: OrderFacts): SequenceCheck | null {
   const { baseSequence } = header;
   const rejected = order?.recentlyRejected ?? null;
   if (rejected !== null && precedes(rejected, baseSequence))
@@ -145,10 +145,10 @@ function retry({ isNewLeader, rejected }: OrderFacts): Retry {
   return { kind: "retry", error, message, isPrecaution: rejected === null };
 }
 
-function outOfOrder({ producerId }: BatchHeader, reason: string): Verdict {
+function outOfOrder({ producerId }: BatchHeader, reason: string): SequenceCheck {
   return reject("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${producerId} ${reason}`);
 }
 
-function reject(error: AppendError, message: string): Verdict {
+function reject(error: AppendError, message: string): SequenceCheck {
   return { kind: "refused", error, message };
 }

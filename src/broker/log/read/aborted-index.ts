@@ -13,7 +13,7 @@ import {
   type AbortedTransaction,
 } from "../producers/aborted-transaction-index-format.js";
 import { LogError } from "../types.js";
-import type { PageCache, PageTable } from "./index-page-cache.js";
+import type { IndexPageCache, PageTable } from "./index-page-cache.js";
 import { unlessCorrupt, type Search } from "./sync-or-async-search.js";
 
 /** The estimated heap size of one decoded entry. */
@@ -44,10 +44,10 @@ export class AbortedIndex {
   #isReleased = false;
   readonly #pages: PageTable<readonly AbortedTransaction[]> = new Map();
 
-  constructor(readonly cache: PageCache) {}
+  constructor(readonly cache: IndexPageCache) {}
 
   /** Summarizes a file up to its first invalid entry. */
-  static *load(cache: PageCache, file: string, bytes: number): Search<AbortedIndex> {
+  static *load(cache: IndexPageCache, file: string, bytes: number): Search<AbortedIndex> {
     const index = new AbortedIndex(cache);
     for (let position = 0; position < bytes && position === index.savedBytes; position += LOAD_BYTES) {
       const read = yield { file, position, bytes: Math.min(LOAD_BYTES, bytes - position) };

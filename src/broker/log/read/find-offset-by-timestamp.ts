@@ -12,12 +12,12 @@ import { LogError, type TimestampHit } from "../types.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
 import { scanStart } from "./find-batch.js";
 import { checkSegmentEnd, checkSegmentEndOnce } from "./segment-end.js";
-import type { IndexChecks } from "./corrupt-index-rebuild.js";
+import type { IndexVerifier } from "./index-verifier.js";
 import { StaleSearch, unlessCorrupt, type Search } from "./sync-or-async-search.js";
 import type { TimeEntry } from "./time-index.js";
 
 /** First record at or after the log's start and below `upTo` that is not earlier than `timestampMs`. */
-export function findTimestamp(checks: IndexChecks, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
+export function findTimestamp(checks: IndexVerifier, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
   const log = checks.state;
   return searchByTime(log, upTo, async (run, end, slice) => {
     const segments = [...log.segments];
@@ -41,7 +41,7 @@ export function findTimestamp(checks: IndexChecks, timestampMs: number, upTo: nu
 }
 
 /** First record that has the largest timestamp of all below `upTo`. */
-export function findMaxTimestamp(checks: IndexChecks, upTo: number): Promise<TimestampHit | null> {
+export function findMaxTimestamp(checks: IndexVerifier, upTo: number): Promise<TimestampHit | null> {
   const log = checks.state;
   return searchByTime(log, upTo, async (run, end, slice) => {
     let best: { readonly segment: Segment; readonly timestampMs: number } | null = null;
@@ -89,7 +89,7 @@ async function maxBetween(log: LogState, run: RunSearch, segment: Segment, upTo:
 }
 
 async function findInSegment(
-  checks: IndexChecks,
+  checks: IndexVerifier,
   run: RunSearch,
   segment: Segment,
   timestampMs: number,

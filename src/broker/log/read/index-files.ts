@@ -5,7 +5,7 @@ import { isExhausted, type Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { syncDerivedFile, writeTail } from "../files/small-files.js";
 import type { Segment } from "../segment.js";
-import type { PageCache } from "./index-page-cache.js";
+import type { IndexPageCache } from "./index-page-cache.js";
 import type { IndexSource, PagedIndex } from "./paged-index.js";
 import { AbortedIndex } from "./aborted-index.js";
 import type { AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
@@ -23,7 +23,7 @@ export class IndexFiles {
 
   constructor(
     readonly disk: Disk,
-    readonly cache: PageCache,
+    readonly cache: IndexPageCache,
   ) {}
 
   source(segment: Pick<Segment, "base" | "file">, index: PagedIndex<unknown>): IndexSource {

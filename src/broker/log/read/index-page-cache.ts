@@ -15,7 +15,7 @@ interface Slot {
   readonly bytes: number;
 }
 
-export class PageCache {
+export class IndexPageCache {
   /** Pages shrink with the cache, so that the short logs of a simulation span many. */
   readonly pageEntries: number;
   readonly #slots = new Map<object, Slot>();

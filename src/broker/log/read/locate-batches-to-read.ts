@@ -7,7 +7,7 @@ import { corruptRangeError } from "../recover/corrupt-range.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type FileRange, type ReadPlan } from "../types.js";
 import type { Segment } from "../segment.js";
-import { EpochCheck } from "./batch-leader-epoch-check.js";
+import { LeaderEpochCheck } from "./leader-epoch-check.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
 import { findBatchIn, segmentOf, type BatchLocation } from "./find-batch.js";
 import { offsetGapsIn, checkSegmentEnd } from "./segment-end.js";
@@ -47,12 +47,12 @@ export function planNewest(log: LogState, from: number, options: PlanOptions): R
  * @throws LogError "corrupt-batch" for a corrupt range or an invalid header
  */
 export function* planRead(log: LogState, from: number, options: PlanOptions): Search<ReadPlan> {
-  const place = log.corruption.ranges.find((one) => one.next > from);
-  const upTo = Math.min(options.upTo, log.writtenEnd, place?.base ?? Infinity);
-  if (place !== undefined && place.base <= from && from < options.upTo) throw corruptRangeError("the log", place);
+  const range = log.corruption.ranges.find((one) => one.next > from);
+  const upTo = Math.min(options.upTo, log.writtenEnd, range?.base ?? Infinity);
+  if (range !== undefined && range.base <= from && from < options.upTo) throw corruptRangeError("the log", range);
   const plan = from >= upTo ? null : yield* planBatches(log, from, upTo, options);
   if (plan !== null) return plan;
-  if (place !== undefined && Math.max(from, place.base) < options.upTo) throw corruptRangeError("the log", place);
+  if (range !== undefined && Math.max(from, range.base) < options.upTo) throw corruptRangeError("the log", range);
   const empty =
     from < upTo && options.skipsEmpty === true
       ? yield* planBatches(log, from, upTo, { ...options, skipsEmpty: false })
@@ -112,7 +112,7 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
     fromDisk: !hot,
-    stamps: { first: begin, isRough: false, gaps: offsetGapsIn(log), epochs: new EpochCheck(log) },
+    stamps: { first: begin, isRough: false, gaps: offsetGapsIn(log), epochs: new LeaderEpochCheck(log) },
   };
 }
 
@@ -129,24 +129,24 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
     if (segment.base >= upTo) break;
     if (hot) segment.offsets.seekEnd();
     const skipsEmpty = begin < 0 && options.skipsEmpty === true;
-    const place = yield* findBatchIn(log, segment, Math.max(next, segment.base), skipsEmpty);
-    if (place === null) {
+    const range = yield* findBatchIn(log, segment, Math.max(next, segment.base), skipsEmpty);
+    if (range === null) {
       yield* checkSegmentEnd(log, segment, upTo);
       continue;
     }
-    if (place.base >= upTo) break;
-    if (begin < 0) begin = place.base;
+    if (range.base >= upTo) break;
+    if (begin < 0) begin = range.base;
     const remainingBytes = options.maxBytes - total;
-    const stop = yield* stopIn(log, segment, place, { remainingBytes, upTo, roughNext: options.roughNext === true });
+    const stop = yield* stopIn(log, segment, range, { remainingBytes, upTo, roughNext: options.roughNext === true });
     let { position: end, next: after } = stop;
-    if (end === place.position) {
+    if (end === range.position) {
       if (total > 0 || !options.wholeFirstBatch) break;
-      end = place.position + place.bytes;
-      after = place.last + 1;
+      end = range.position + range.bytes;
+      after = range.last + 1;
     }
     if (end === segment.written) yield* checkSegmentEnd(log, segment, upTo);
-    ranges.push({ file: segment.file, position: place.position, bytes: end - place.position, hot });
-    total += end - place.position;
+    ranges.push({ file: segment.file, position: range.position, bytes: end - range.position, hot });
+    total += end - range.position;
     next = after;
     isRough = stop.isRough === true;
     if (total >= options.maxBytes || end < segment.written) break;
@@ -162,7 +162,7 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
     fromDisk: !hot,
-    stamps: { first: begin, isRough, gaps: offsetGapsIn(log), epochs: new EpochCheck(log) },
+    stamps: { first: begin, isRough, gaps: offsetGapsIn(log), epochs: new LeaderEpochCheck(log) },
   };
 }
 
@@ -185,21 +185,21 @@ function isFull(
 function* stopIn(
   log: LogState,
   segment: Segment,
-  place: BatchLocation,
+  range: BatchLocation,
   {
     remainingBytes,
     upTo,
     roughNext,
   }: { readonly remainingBytes: number; readonly upTo: number; readonly roughNext: boolean },
 ): Search<{ readonly position: number; readonly next: number; readonly isRough?: true }> {
-  const limit = Math.min(segment.written, place.position + Math.max(0, remainingBytes));
+  const limit = Math.min(segment.written, range.position + Math.max(0, remainingBytes));
   const end = Math.min(segment.next, log.writtenEnd);
   if (limit === segment.written && end <= upTo) return { position: limit, next: end };
   const { indexes } = log.services;
   const { offsets } = segment;
   const isWithin = (entry: OffsetEntry) => entry.position <= limit && entry.offset < Math.min(upTo, end);
   const last = (yield* offsets.findLast(indexes.source(segment, offsets), isWithin))?.entry;
-  const isBehind = last !== undefined && last.position >= place.position + place.bytes && last.offset > place.last;
+  const isBehind = last !== undefined && last.position >= range.position + range.bytes && last.offset > range.last;
   if (roughNext && isBehind && limit - last.position <= ROUGH_BYTES) {
     const atLimit = yield* offsets.findLast(indexes.source(segment, offsets), (entry) => entry.position <= limit);
     if (atLimit?.entry.position === last.position) return { position: last.position, next: last.offset, isRough: true };
@@ -208,9 +208,9 @@ function* stopIn(
   const { batch } = walk;
   if (
     !(isBehind && (yield* walk.beginAt(last))) &&
-    !(yield* walk.beginAt({ position: place.position, offset: place.last }))
+    !(yield* walk.beginAt({ position: range.position, offset: range.last }))
   )
-    throw new LogError("corrupt-batch", `${segment.file.path} has no batch at ${place.position}`, place.base);
+    throw new LogError("corrupt-batch", `${segment.file.path} has no batch at ${range.position}`, range.base);
   let next = -1;
   do {
     if (batch.base >= upTo || batch.position + batch.bytes > limit)

@@ -6,7 +6,7 @@
  * Entries are only appended. A truncation or a rebuild makes a new PagedIndex, so no cached page becomes stale.
  */
 import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
-import type { PageCache, PageTable } from "./index-page-cache.js";
+import type { IndexPageCache, PageTable } from "./index-page-cache.js";
 import type { Search } from "./sync-or-async-search.js";
 import { TIME_ENTRY_BYTES, TimeIndex, type TimeEntry } from "./time-index.js";
 
@@ -47,7 +47,7 @@ export interface IndexHit<Entry> {
 }
 
 export interface IndexSource {
-  readonly cache: PageCache;
+  readonly cache: IndexPageCache;
   path(): string;
 }
 
@@ -96,20 +96,20 @@ export class PagedIndex<Entry> {
     return this.#unsaved?.encode() ?? NO_BYTES;
   }
 
-  markSaved(cache: PageCache): void {
+  markSaved(cache: IndexPageCache): void {
     this.saved = this.count;
     this.#unsaved = null;
     this.account(cache);
   }
 
   /** Updates the memory share. Arrays grow by doubling, so an unsaved entry counts twice. */
-  account(cache: PageCache): void {
+  account(cache: IndexPageCache): void {
     const bytes = this.isReleased ? 0 : 2 * this.unsavedBytes;
     if (bytes !== this.#countedBytes) cache.addUnsaved(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }
 
-  release(cache: PageCache): void {
+  release(cache: IndexPageCache): void {
     this.isReleased = true;
     this.account(cache);
     if (this.#pages !== null) cache.clear(this.#pages);

@@ -3,7 +3,7 @@ import { offset } from "../../../platform/base/branded-id-types.js";
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
-import type { IndexChecks } from "./corrupt-index-rebuild.js";
+import type { IndexVerifier } from "./index-verifier.js";
 import { segmentOf } from "./find-batch.js";
 import { planNewest, planRead, type PlanOptions } from "./locate-batches-to-read.js";
 import { StaleSearch } from "./sync-or-async-search.js";
@@ -18,7 +18,7 @@ export class ReadPlanner {
 
   constructor(
     readonly state: LogState,
-    readonly checks: IndexChecks,
+    readonly checks: IndexVerifier,
   ) {}
 
   plan(from: number, options: PlanOptions): ReadPlan {

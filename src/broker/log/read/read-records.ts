@@ -9,7 +9,7 @@ import type { AbortedTransaction } from "../producers/aborted-transaction-index-
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 import { findAllAborted } from "./find-aborted.js";
 import { StaleSearch } from "./sync-or-async-search.js";
-import { StoredRead } from "./deferred-record-bytes.js";
+import { DeferredRead } from "./deferred-read.js";
 
 type Read = ReadRecords | typeof INTERRUPTED;
 
@@ -17,7 +17,7 @@ export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next">
   /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
   readonly aborted: readonly AbortedTransaction[];
   /** The location of the records in the log. Null unless the reader is a client. */
-  readonly stored: StoredRead | null;
+  readonly stored: DeferredRead | null;
 }
 
 export interface ReadOptions {
@@ -30,7 +30,7 @@ export interface ReadOptions {
   readonly client?: {
     /** See `ReadMemory`. */
     readonly storedFromBytes: number;
-    /** See `StoredRead`. */
+    /** See `DeferredRead`. */
     readonly onFault: (error: unknown) => void;
   } | null;
 }
@@ -79,7 +79,7 @@ function readRanges(
   const { state, services } = log.parts;
   const { cuts, layout } = state;
   const { client = null } = options;
-  const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
+  const stored = client === null ? null : new DeferredRead(state, plan, client.onFault);
   const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
   const result = (parts: ReadRecords["parts"], release = nothing) => ({ parts, release, begin, next, aborted, stored });
   const done = (lent: LentBytes): ReadRecords =>

@@ -15,7 +15,7 @@ import {
   sizeAt,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
-import { assembleBatch } from "../../../protocol/records/batch-builder.js";
+import { assembleBatch } from "../../../protocol/records/build-batch.js";
 import { LogError } from "../types.js";
 
 export interface CorruptRange {
@@ -38,7 +38,7 @@ export const PLACEHOLDER_BYTES = HEADER_BYTES;
  *   skipping a record that may be in the range
  */
 export function placeholderFor(
-  place: CorruptRange,
+  range: CorruptRange,
   of: { readonly position: number; readonly bytes: number; readonly epoch: number; readonly timestampMs: number },
 ): Placeholder & { readonly header: BatchHeader } {
   const fields = {
@@ -53,9 +53,9 @@ export function placeholderFor(
   const bytes = Buffer.from(
     assembleBatch(new Uint8Array(0), {
       ...fields,
-      baseOffset: place.base,
+      baseOffset: range.base,
       leaderEpoch: of.epoch,
-      lastOffsetDelta: Math.min(place.next - place.base - 1, 0x7fffffff),
+      lastOffsetDelta: Math.min(range.next - range.base - 1, 0x7fffffff),
     }),
   );
   bytes.writeInt32BE(of.bytes - LOG_OVERHEAD_BYTES, 8);

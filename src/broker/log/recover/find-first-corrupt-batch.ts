@@ -1,7 +1,7 @@
 /** Scans an open log up to the first corrupt batch, verifying checksums, offset order and leader epochs. */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { LogState } from "../log-state.js";
-import { EpochCheck } from "../read/batch-leader-epoch-check.js";
+import { LeaderEpochCheck } from "../read/leader-epoch-check.js";
 import { offsetGapsIn, mustReachNext } from "../read/segment-end.js";
 import type { Segment } from "../segment.js";
 import { scanBatches, type Visit } from "./batch-scan.js";
@@ -24,9 +24,9 @@ export async function scanIntact(
   { position: from, base, passesKnown = false }: ScanPoint & { readonly passesKnown?: boolean },
   visit: Visit,
 ): Promise<ScanPoint & { readonly isCorrupt: boolean }> {
-  const epochs = new EpochCheck(log);
+  const epochs = new LeaderEpochCheck(log);
   const isKnown = (header: BatchHeader) =>
-    passesKnown && isPlaceholder(header) && log.corruption.ranges.some((place) => place.base === header.baseOffset);
+    passesKnown && isPlaceholder(header) && log.corruption.ranges.some((range) => range.base === header.baseOffset);
   const at = { base, isCorrupt: false };
   // The segment may be rolled, written or truncated during the scan.
   const [end, mustBeWhole] = [segment.next, mustReachNext(log, segment)];

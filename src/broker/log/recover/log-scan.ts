@@ -8,7 +8,7 @@ import { classifyBadBatch } from "./torn-tail-or-corruption.js";
 import { placeholderFor, type CorruptRange } from "./corrupt-range.js";
 import { isEpochRaised } from "./later-epochs.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
-import type { Producers } from "../producers/producer-state.js";
+import type { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { abortedBelow, indexedPrefix } from "./reindex-start-position.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
@@ -21,7 +21,7 @@ import { offsetGapsIn } from "../read/segment-end.js";
 /** The state below the first scanned offset; the scan updates it. */
 export interface KnownLog {
   readonly segments: Segment[];
-  readonly producers: Producers;
+  readonly producers: ProducerStateManager;
   readonly epochs: LeaderEpochCache;
 }
 
@@ -191,18 +191,18 @@ export class LogScan {
       if (reason === "stopped" || segment.next >= limit) return "tail";
       if (segment.next === following?.base) break;
       const base = segment.next;
-      const verdict = await classifyBadBatch(
+      const result = await classifyBadBatch(
         buffers,
         { file: segment.file, position, base, size },
         { following, durable, cacheIsWhole, compactedTo, gaps, defersTorn: this.options.defersTorn },
       );
-      if (verdict.is === "tail" && !verdict.doubtful && !segment.file.hasBadSector) return "tail";
-      const next = verdict.is === "tail" ? Infinity : Math.min(verdict.next, limit);
+      if (result.is === "tail" && !result.doubtful && !segment.file.hasBadSector) return "tail";
+      const next = result.is === "tail" ? Infinity : Math.min(result.next, limit);
       if (next > (this.options.start ?? 0)) this.#corruptAt ??= base;
-      if (verdict.is === "tail") return "doubtful";
+      if (result.is === "tail") return "doubtful";
       if (following === null && base >= durable && !cacheIsWhole) this.#tornFrom ??= base;
-      const timestampMs = verdict.timestampMs ?? segment.lastAppendMs;
-      this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs });
+      const timestampMs = result.timestampMs ?? segment.lastAppendMs;
+      this.#keep(segment, { base, next }, { bytes: result.position - position, timestampMs });
       if (next === limit) return "tail";
     }
     return "whole";
@@ -266,12 +266,12 @@ export class LogScan {
   }
 
   /** Covers a corrupt range with a placeholder. Leader epochs that began inside it come from the epoch checkpoint. */
-  #keep(segment: Segment, place: CorruptRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
+  #keep(segment: Segment, range: CorruptRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
     const { epochs } = this.log;
-    this.#corruptRanges.push(place);
+    this.#corruptRanges.push(range);
     for (const { epoch, start } of this.range.noted.entries)
-      if (start >= place.base && start < place.next && epoch > epochs.last) epochs.assign(epoch, start);
-    const shown = placeholderFor(place, { ...of, position: segment.bytes, epoch: epochs.last });
+      if (start >= range.base && start < range.next && epoch > epochs.last) epochs.assign(epoch, start);
+    const shown = placeholderFor(range, { ...of, position: segment.bytes, epoch: epochs.last });
     segment.file.addPlaceholder(shown);
     segment.accept(shown.header, this.options.settings.indexIntervalBytes);
   }

@@ -3,7 +3,7 @@
  */
 import { segmentName } from "../files/file-names.js";
 import { readProducers } from "../producers/producer-snapshot.js";
-import { Producers } from "../producers/producer-state.js";
+import { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { scanStart } from "../read/find-batch.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
 import type { ScanPoint } from "./find-first-corrupt-batch.js";
@@ -11,7 +11,7 @@ import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { readDerivedFile } from "../files/small-files.js";
 import { readMarker } from "../producers/aborted-transaction-index-format.js";
-import type { RecoveryDirectory } from "./partition-directory-files.js";
+import type { RecoveryDirectory } from "./recovery-directory.js";
 import { AbortedIndex } from "../read/aborted-index.js";
 
 /**
@@ -24,7 +24,7 @@ export async function loadSnapshot(
   directory: string,
   offsets: readonly number[],
   nowMs: number,
-): Promise<{ readonly offset: number; readonly producers: Producers } | null> {
+): Promise<{ readonly offset: number; readonly producers: ProducerStateManager } | null> {
   const slice = world.slices.task("loading producers");
   for (const at of [...offsets].sort((a, b) => b - a)) {
     const bytes = readDerivedFile(disk, `${directory}/${segmentName(at, "snapshot")}`);
@@ -50,12 +50,12 @@ export interface ProducersAt {
 }
 
 /** The producers at the offset `upTo`, from the newest snapshot below it and the batches since. */
-export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<Producers> {
+export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<ProducerStateManager> {
   const first = at.segments[0]?.base ?? 0;
   const usable = at.snapshots.filter((snapshot) => snapshot >= first && snapshot <= at.upTo);
   const { offset, producers } = (await loadSnapshot(services, at.directory, usable, at.nowMs)) ?? {
     offset: first,
-    producers: new Producers(),
+    producers: new ProducerStateManager(),
   };
   await producers.track(services.world);
   try {
@@ -76,9 +76,9 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
 export async function completeProducers(
   services: DirectoryServices,
   at: ProducersAt,
-  scanned: Producers,
+  scanned: ProducerStateManager,
   { lacksBase, isAhead }: { readonly lacksBase: boolean; readonly isAhead: boolean },
-): Promise<Producers> {
+): Promise<ProducerStateManager> {
   const isComplete = !isAhead && scanned.guessing !== "happened" && !(lacksBase && at.snapshots.length > 0);
   scanned.guessing = "forbidden";
   if (isComplete) return scanned;
@@ -86,7 +86,12 @@ export async function completeProducers(
   return rebuildProducers(services, at);
 }
 
-async function replayProducers(services: DirectoryServices, at: ProducersAt, offset: number, producers: Producers) {
+async function replayProducers(
+  services: DirectoryServices,
+  at: ProducersAt,
+  offset: number,
+  producers: ProducerStateManager,
+) {
   for (const segment of at.segments) {
     if (segment.next <= offset || segment.written === 0) continue;
     const start = await services.searches.later(scanStart({ services }, segment, offset));

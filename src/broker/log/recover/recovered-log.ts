@@ -1,6 +1,6 @@
 /** The state that recovery found in a partition directory. */
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
-import type { Producers } from "../producers/producer-state.js";
+import type { ProducerStateManager } from "../producers/producer-state-manager.js";
 import type { Segment } from "../segment.js";
 import type { RecoveryReport } from "../types.js";
 import type { CorruptRange } from "./corrupt-range.js";
@@ -22,7 +22,7 @@ export interface RecoveredLog {
   readonly compactedTo: number;
   readonly epochs: LeaderEpochCache;
   readonly epochsChanged: boolean;
-  readonly producers: Producers;
+  readonly producers: ProducerStateManager;
   /** Offsets of the producer snapshots. */
   readonly snapshots: number[];
   readonly lostMarker: boolean;

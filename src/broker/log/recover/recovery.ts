@@ -17,14 +17,14 @@ import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Cut, type Scanned } from "./log-scan.js";
 import { COMPACTED, GAPLESS, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
-import { Producers } from "../producers/producer-state.js";
+import { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { completeProducers, loadAborted, loadSnapshot, trustedIndex } from "./rebuild-producers-and-transactions.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
 import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
-import { RecoveryDirectory } from "./partition-directory-files.js";
+import { RecoveryDirectory } from "./recovery-directory.js";
 import {
   planRecovery,
   planScan,
@@ -49,7 +49,7 @@ export async function recoverLog(services: DirectoryServices, options: RecoveryO
 class Recovery {
   readonly #directory: RecoveryDirectory;
   readonly #segments: Segment[] = [];
-  #producers = new Producers();
+  #producers = new ProducerStateManager();
   #epochs = new LeaderEpochCache();
   #snapshots: number[] = [];
   #end = 0;
@@ -197,7 +197,7 @@ class Recovery {
     );
     const snapshot = await loadSnapshot(this.services, this.#directory.path, usable, this.options.nowMs);
     const from = snapshot?.offset ?? first;
-    this.#producers = snapshot?.producers ?? new Producers();
+    this.#producers = snapshot?.producers ?? new ProducerStateManager();
     this.#producers.guessing = "allowed";
     this.#lacksBase = snapshot === null && first > 0;
     await this.#producers.track(this.services.world);

@@ -2,7 +2,7 @@
 import { isFull } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { readDerivedFile, syncDerivedFile, writeTail } from "../files/small-files.js";
-import { type DerivedFiles, snapshotFiles } from "../files/snapshot-and-checkpoint-files.js";
+import { type DerivedFiles, snapshotFiles } from "../files/derived-files.js";
 import type { LogState } from "../log-state.js";
 import { producersAt } from "../producers/producers-at.js";
 import { segmentOf } from "../read/find-batch.js";

@@ -34,7 +34,7 @@ export interface Known {
   readonly defersTorn?: boolean | undefined;
 }
 
-export type Verdict =
+export type BadBatchClass =
   | { readonly is: "tail"; readonly doubtful: boolean }
   /**
    * The log continues at offset `next` and byte `position`. `timestampMs` is an upper bound for the corrupt records'
@@ -42,7 +42,7 @@ export type Verdict =
    */
   | { readonly is: "damage"; readonly next: number; readonly position: number; readonly timestampMs: number | null };
 
-export async function classifyBadBatch(buffers: BufferPool, bad: BadBatch, known: Known): Promise<Verdict> {
+export async function classifyBadBatch(buffers: BufferPool, bad: BadBatch, known: Known): Promise<BadBatchClass> {
   const { following, durable, cacheIsWhole, compactedTo, defersTorn = false } = known;
   const found = await findBehind(buffers, bad, known);
   const behind = found === "in-doubt" ? null : found;

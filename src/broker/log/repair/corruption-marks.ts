@@ -81,9 +81,9 @@ export class CorruptionMarks {
 
   /** @throws DiskFault "full" */
   async save(): Promise<void> {
-    const { services, files, lane, state } = this.parts;
+    const { services, files, taskQueue, state } = this.parts;
     if (this.#saved === state.corruption.tornFrom) return;
-    await lane.run(async () => {
+    await taskQueue.run(async () => {
       if (state.closed) return;
       const { tornFrom } = state.corruption;
       // Recovery has written the offset, and a crash during a rewrite would lose it.
@@ -94,8 +94,8 @@ export class CorruptionMarks {
 
   /** Removes the marker, unless `isIntact` no longer holds. @throws DiskFault "full" */
   clear(isIntact: () => boolean): Promise<void> {
-    const { services, files, lane, state } = this.parts;
-    return lane.run(async () => {
+    const { services, files, taskQueue, state } = this.parts;
+    return taskQueue.run(async () => {
       state.checkOpen();
       await files.saveEpochs(state); // the next startup will not scan the repaired batches
       if (!isIntact()) return;

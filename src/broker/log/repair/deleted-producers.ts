@@ -16,7 +16,7 @@ export type ProducerSource = (at: number) => Promise<ResumePoint | "awaited" | "
  * @throws LogError "closed", DiskFault "full"
  */
 export async function saveDeletedProducers(
-  { state, services, files, lane }: CompactionParts,
+  { state, services, files, taskQueue }: CompactionParts,
   at: number,
   source: ProducerSource,
   check: () => void,
@@ -27,7 +27,7 @@ export async function saveDeletedProducers(
   if (answer === "awaited") return false;
   const supplied = answer === "absent" ? null : await rewindPoint(state, answer, at);
   const point = supplied ?? (await resumePointAt(state, files, at));
-  await lane.run(() => {
+  await taskQueue.run(() => {
     check();
     return saveResumePoint(state, files, point);
   });

@@ -1,4 +1,4 @@
-import { assembleBatch } from "../../../protocol/records/batch-builder.js";
+import { assembleBatch } from "../../../protocol/records/build-batch.js";
 
 const OFFSETS_MAX = 0x7fffffff;
 const NOTHING = { attributes: 0, recordCount: 0, baseTimestamp: -1, maxTimestamp: -1 };

@@ -14,11 +14,11 @@ import { LogError } from "../types.js";
  * without which the next startup would set the whole log aside.
  */
 export async function findMissingFiles(
-  { state, services, files, lane, appender }: CompactionParts & { readonly appender: LogAppender },
+  { state, services, files, taskQueue, appender }: CompactionParts & { readonly appender: LogAppender },
   topicId: Uuid,
 ): Promise<readonly Segment[]> {
   const missing: Segment[] = [];
-  await lane.unlessWaiting(async () => {
+  await taskQueue.unlessWaiting(async () => {
     const expected = state.segments.filter(({ written, file }) => written > 0 && !file.isMissing);
     const names = new Set<string>();
     await services.disk.list(files.directory, (name) => (names.add(name), false));

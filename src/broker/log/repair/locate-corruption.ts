@@ -37,9 +37,9 @@ export async function locateCorruption(
   for (let at = { position: 0, base: segment.base }; at.position < size || (size === 0 && at.base < end);) {
     const { position, base, isCorrupt } = await scanIntact(state, segment, at, visit);
     if (!isCorrupt || position > size || (position === size && base >= end)) break;
-    const verdict = await classifyBadBatch(state.services.buffers, { file, position, base, size }, known);
-    const { next, timestampMs: after } = verdict.is === "damage" ? verdict : { next: end, timestampMs: null };
-    const to = verdict.is === "damage" ? Math.min(verdict.position, size) : size;
+    const result = await classifyBadBatch(state.services.buffers, { file, position, base, size }, known);
+    const { next, timestampMs: after } = result.is === "damage" ? result : { next: end, timestampMs: null };
+    const to = result.is === "damage" ? Math.min(result.position, size) : size;
     const timestampMs = after ?? segment.lastAppendMs;
     const endsWhole = next === end && mustReachNext(state, segment);
     for (const part of await splitAtDoubted(state, segment, { base, next, from: position, to }, endsWhole)) {

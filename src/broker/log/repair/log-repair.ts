@@ -185,10 +185,10 @@ export class LogRepair {
     state.truncateEpochs(wrong.start);
     if (wrong.start >= state.writtenEnd) return null;
     const search = findBatchIn(state, this.#marks.segmentAt(wrong.start), wrong.start);
-    const place = nullIfCorrupt(() => state.services.searches.now(search));
-    if (place === null || place.epoch > newest || place.epoch < Math.max(0, state.epochs.last))
+    const position = nullIfCorrupt(() => state.services.searches.now(search));
+    if (position === null || position.epoch > newest || position.epoch < Math.max(0, state.epochs.last))
       return offset(wrong.start);
-    state.beginEpoch(place.epoch, wrong.start);
+    state.beginEpoch(position.epoch, wrong.start);
     return null;
   }
 
@@ -337,7 +337,7 @@ export class LogRepair {
     const replay = async () => {
       if (this.isReplayDue && this.parts.state.start === start) await replayRepaired(this.parts, this.#guard(null));
     };
-    return this.#marking(this.parts.lane.run(replay));
+    return this.#marking(this.parts.taskQueue.run(replay));
   }
 
   /** Lets the next startup trust the log again, unless a repair is still needed. */
@@ -370,13 +370,13 @@ export class LogRepair {
 
   /** Rolls the segment if necessary, and waits until it is synced and indexed. */
   async #closed(segment: Segment, check: () => void): Promise<void> {
-    const { state, services, writer, lane, appender } = this.parts;
+    const { state, services, writer, taskQueue, appender } = this.parts;
     for (;;) {
       check();
       if (segment === state.active && segment.base === state.end) throw this.#obsolete(); // the log was emptied
       if (segment.sealed && segment.indexed && segment.next <= state.durableEnd && segment !== writer.writing) return;
       if (services.diskSpace.isFull) throw new DiskFault("full", segment.file.path, "no space to close the segment");
-      await lane.unlessWaiting(() => Promise.resolve(segment === state.active ? appender.roll() : undefined));
+      await taskQueue.unlessWaiting(() => Promise.resolve(segment === state.active ? appender.roll() : undefined));
       if (!state.closed) writer.requestSync();
       await services.world.clock.sleep(CLOSING_POLL_MS);
     }

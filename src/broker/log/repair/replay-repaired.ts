@@ -5,7 +5,7 @@
  */
 import type { CompactionParts } from "../compact/types.js";
 import { readMarker, type AbortedTransaction } from "../producers/aborted-transaction-index-format.js";
-import { Producers } from "../producers/producer-state.js";
+import { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { AbortedIndex } from "../read/aborted-index.js";
 import { mustReachNext } from "../read/segment-end.js";
 import { scanBatches } from "../recover/batch-scan.js";
@@ -24,7 +24,7 @@ export const needsReplay = ({ lacksAborted, aborted }: Segment): boolean => lack
 export async function replayRepaired(parts: CompactionParts, check: () => void): Promise<void> {
   const { state, services, files, writer } = parts;
   const { unreplayedFrom } = state.corruption;
-  let producers: Producers | null = null;
+  let producers: ProducerStateManager | null = null;
   state.corruption.beginReplay();
   try {
     await writer.settle();
@@ -54,7 +54,7 @@ async function rebuildAborted(parts: CompactionParts, isStale: (segment: Segment
   const { state, services, files } = parts;
   for (const segment of state.segments) if (segment.sealed && segment.next <= state.start) segment.lacksAborted = false;
   const segments = state.segments.filter(({ sealed, next }) => !sealed || next > state.start);
-  let known = { index: 0, producers: new Producers() };
+  let known = { index: 0, producers: new ProducerStateManager() };
   for (const [index, segment] of segments.entries()) {
     if (!isStale(segment)) continue;
     if (index > known.index || index === 0) {
@@ -79,7 +79,7 @@ async function rebuildAborted(parts: CompactionParts, isStale: (segment: Segment
 }
 
 interface Replay {
-  readonly producers: Producers;
+  readonly producers: ProducerStateManager;
   readonly check: () => void;
   readonly onAborted?: (entry: AbortedTransaction) => void;
 }

@@ -49,10 +49,10 @@ export class SegmentRewrite {
    * corruption, whereas it would adopt the next file as its log start.
    */
   async reserveName(): Promise<void> {
-    const { state, services, files, lane } = this.parts;
+    const { state, services, files, taskQueue } = this.parts;
     const { base, file } = this.segment;
     if (state.segments[0] !== this.segment || !file.isMissing) return;
-    await lane.run(async () => {
+    await taskQueue.run(async () => {
       this.check();
       if (!(await services.disk.exists(file.path)))
         await writeMarkerFile(services.disk, files.directory, segmentName(base, "log"));
@@ -134,7 +134,7 @@ export class SegmentRewrite {
    */
   async commit(options: { readonly next: number; readonly lacksAborted: boolean; onSwap(): void }): Promise<Segment> {
     const { parts, segment } = this;
-    const { services, state, files, lane } = parts;
+    const { services, state, files, taskQueue } = parts;
     const cleaned = this.#cleaned as CleanedSegment; // every rewrite has a batch
     const { next } = options;
     const aborted = await services.searches.later(unlessCorrupt(findAborted([segment], segment.base, Infinity)));
@@ -147,7 +147,7 @@ export class SegmentRewrite {
       return Segment.missing(file, { base, next: end }, segment.lastAppendMs);
     };
     let fresh = segment;
-    await lane.run(async () => {
+    await taskQueue.run(async () => {
       this.check();
       const old = cleaned.base < segment.base ? missing(cleaned.base, segment.next) : segment;
       if (old !== segment) {

@@ -10,7 +10,7 @@ import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { CompactionLimits, PassReport } from "../../log/compact/types.js";
 import { LogError } from "../../log/partition-log.js";
 import { expiryOf } from "../../../platform/world/expiry-clocks.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { DeferredTask } from "../deferred-task.js";
 import { onCorruption } from "../leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";

@@ -4,7 +4,7 @@
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { UnusableLogDirectory } from "../../log/directory/directory-owner.js";
 import type { LogDirectories } from "../log-directories.js";
 

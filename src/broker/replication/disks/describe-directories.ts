@@ -3,7 +3,7 @@ import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { SpaceLevel } from "../../log/directory/free-space-levels.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
-import type { DirectorySlot } from "./directory-state-and-placement.js";
+import type { DirectorySlot } from "./directory-slot.js";
 
 export interface DirectoryDescription {
   readonly path: string;

@@ -12,9 +12,9 @@ import {
   type DiskLock,
   type PinnedFile,
 } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
-export class DiskGuard {
+export class DiskFailureGuard {
   readonly world: World;
   /** The reason that the directory went offline, or null while it is online. */
   failure: string | null = null;

@@ -10,7 +10,7 @@ import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
 import { SYNC_FAILED } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
-import type { DirectorySlot } from "./directory-state-and-placement.js";
+import type { DirectorySlot } from "./directory-slot.js";
 
 /** The part of `LogDirectories` that this module uses. */
 interface Directories {

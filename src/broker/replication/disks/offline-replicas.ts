@@ -70,7 +70,7 @@ export function nextStep(
  * resume without committed records that may still be on another disk.
  *
  * A log is also missing if the broker crashed before creating it, so there must be evidence that a directory is gone:
- * the broker's own list, or the controller's marks (decide/missing-log-directories.ts).
+ * the broker's own list, or the controller's marks (decide/directory-change.ts).
  */
 export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirectory: boolean): boolean {
   return wasLastEligible(p, self) && (hasRemovedDirectory || conditionOf(p, self) === "offline");

@@ -1,5 +1,5 @@
 /**
- * Decides whether a disk is persistently much slower than the disks of other brokers. Pure; fsync-latency-monitor.ts
+ * Decides whether a disk is persistently much slower than the disks of other brokers. Pure; slow-disk-monitor.ts
  * measures.
  *
  *   normal ──5 slow windows, no fast one──▶ slow ──6 fast windows, no slow one; doubled after each relapse──▶ normal
@@ -10,11 +10,7 @@
  * A very slow disk becomes slow without waiting for the windows (`afterSlowRun`), and recovers like any other.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import {
-  FAST_SYNC_MS,
-  SUSPECT_SYNC_MS,
-  type RelayedReport,
-} from "../../../controller/coordination/peer-health-reports.js";
+import { FAST_SYNC_MS, SUSPECT_SYNC_MS, type RelayedReport } from "../../../controller/coordination/peer-reports.js";
 import { CURRENT_MS, type SlowRun } from "../../../platform/world/slow-fsync-tracker.js";
 
 export const WINDOW_MS = 5_000;

@@ -5,7 +5,7 @@
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { parsePartitionDirName } from "../../log/files/file-names.js";
-import type { DirectorySlot } from "./directory-state-and-placement.js";
+import type { DirectorySlot } from "./directory-slot.js";
 
 /** Assigned partitions keep their recovery points, which reveal a missing directory. */
 export function dropStaleRecoveryPoints(slots: readonly DirectorySlot[], image: MetadataImage, self: NodeId): void {

@@ -1,7 +1,7 @@
 /** The memory that the fetchers of all leaders share. */
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { MemoryShare } from "../../../platform/world/memory-budget.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { replicationBytes } from "../memory-bounded-transfer-size.js";
 import { BACKLOG_MAX_BYTES, type WriteBacklog } from "./write-backlog.js";
 

@@ -2,7 +2,7 @@
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { HEADER_BYTES, leaderEpochAt, baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../../protocol/records/batch.js";
 import type { LeaderReply } from "./fetch-response-rules.js";
 import { UNCOUNTED, type FetchPosition } from "./partition-fetch-readiness.js";

@@ -5,7 +5,7 @@
 import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 import type { Tier } from "../tier-interface.js";
 import { takesRecords } from "./replica-electability-checks.js";

@@ -1,6 +1,6 @@
 /** Keeps a fetcher for each broker from which partitions are replicated. */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { PeerReport } from "../../../controller/coordination/peer-health-reports.js";
+import type { PeerReport } from "../../../controller/coordination/peer-reports.js";
 import type { Replica } from "../replica.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { Fetcher, type FetcherParts } from "./fetcher.js";

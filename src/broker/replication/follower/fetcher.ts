@@ -18,7 +18,7 @@ import { decodeDelivery } from "../../../protocol/wire/internal/tail-replication
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";
-import type { ReplicaSignal } from "../replica-change-notifier.js";
+import type { ReplicaChangeNotifier } from "../replica-change-notifier.js";
 import type { Replica } from "../replica.js";
 import { CatchUpPace, type CatchUpParts } from "./catch-up-pace.js";
 import type { FetchReply, PartitionReply } from "./fetch-messages.js";
@@ -52,7 +52,7 @@ export interface FetcherParts extends CatchUpParts {
   /** The name of the inter-broker listener. */
   readonly listener: string;
   readonly tls?: PeerTls;
-  readonly signal: ReplicaSignal;
+  readonly signal: ReplicaChangeNotifier;
   readonly directories: Pick<LogDirectories, "absorbs" | "attend">;
 }
 

@@ -1,9 +1,9 @@
 /** The fetcher's state of one partition: its delay after a failure, and its pending sync. */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Logger } from "../../../platform/world/logger.js";
-import type { ReplicaSignal } from "../replica-change-notifier.js";
+import type { ReplicaChangeNotifier } from "../replica-change-notifier.js";
 import type { Replica, Role } from "../replica.js";
-import type { InFlight } from "../push-flow-control-window.js";
+import type { PushWindow } from "../push-window.js";
 import type { FetchPosition } from "./partition-fetch-readiness.js";
 import { WriteBacklog } from "./write-backlog.js";
 
@@ -27,7 +27,7 @@ export interface TailSlot {
   readonly role: Role & { readonly name: "follower" };
   /** The log start offset that was reported to the leader. */
   readonly logStart: number;
-  readonly unsynced: InFlight;
+  readonly unsynced: PushWindow;
   /** The log end after the latest delivery. The next delivery continues there. */
   appended: number;
   /** The synced end in the latest report. */
@@ -57,7 +57,7 @@ export class FollowedPartition {
   /** @param onMove called whenever the replica's offsets or role change, until `leave` is called */
   constructor(
     readonly replica: Replica,
-    signal: ReplicaSignal,
+    signal: ReplicaChangeNotifier,
     onMove: (moved: FollowedPartition) => void,
     readonly backlog = new WriteBacklog(),
   ) {

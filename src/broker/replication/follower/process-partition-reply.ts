@@ -4,7 +4,7 @@
  */
 import { hasRecords } from "../../../controller/metadata/tier-table.js";
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { baseOffsetAt, isIntact, lastOffsetAt, splitBatches } from "../../../protocol/records/batch.js";
 import { LogError, type PartitionLog } from "../../log/partition-log.js";
 import { decodeResumePoint } from "../../log/resume-point.js";

@@ -4,13 +4,13 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
-import { type ClientSoftware, handshake } from "../../../client/connection/api-versions-handshake.js";
+import { type ClientSoftware, handshake } from "../../../client/connection/handshake.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
-import type { Input, Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input, Message } from "../../../protocol/wire/message.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { TlsClientOptions } from "../../../platform/world/tls-option-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { fromMessage, toMessage, type FetchReply, type FollowerFetch } from "./fetch-messages.js";
 import { FIRST_RESPONSE_BYTES, nextResponseBytes } from "./adaptive-fetch-size-timeouts.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "./replica-handshake.js";
@@ -32,7 +32,7 @@ export interface PeerAddress {
   /** The Kafka security protocol name. Defaults to PLAINTEXT. */
   readonly protocol?: string;
   /** Requires a fresh DNS lookup. Needed when any broker could serve the request, which would hide a stale address. */
-  readonly anew?: boolean;
+  readonly forceNew?: boolean;
 }
 
 export class ReplicaClient {
@@ -64,12 +64,12 @@ export class ReplicaClient {
       readonly timeoutMs?: number;
     },
   ): Promise<ReplicaClient> {
-    const { host, port, anew = false } = to;
+    const { host, port, forceNew = false } = to;
     const { timeoutMs = CONNECT_MS } = who;
     const tls = diallingOf(to, who.tls);
     const connection = await BrokerConnection.open(
       world,
-      { host, port, timeoutMs, anew, ...(tls === null ? {} : { tls }) },
+      { host, port, timeoutMs, forceNew, ...(tls === null ? {} : { tls }) },
       { clientId: who.clientId, responseMaxBytes: RESPONSE_MAX_BYTES, memory: who.frames },
     );
     const software: ClientSoftware = { name: who.software ?? REPLICA_SOFTWARE, version: tokenAsVersion(who.token) };

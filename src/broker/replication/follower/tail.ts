@@ -1,6 +1,6 @@
 /**
  * The follower's side of tail replication, for partitions that are in sync with their leader in a known epoch. The
- * follower reports (slot, synced end) and grants a window of bytes. The leader (leader/push-records-to-follower.ts)
+ * follower reports (slot, synced end) and grants a window of bytes. The leader (leader/tail-pusher.ts)
  * delivers (slot, high watermark, records) within that window, so records arrive and are appended while earlier ones
  * are being synced.
  *
@@ -17,10 +17,10 @@ import {
   type TailDelivery,
   type TailReport,
 } from "../../../protocol/wire/internal/tail-replication-frames.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
-import { InFlight, type TailWindow } from "../push-flow-control-window.js";
+import { PushWindow, type TailWindow } from "../push-window.js";
 import { takesRecords } from "./replica-electability-checks.js";
 import type { FollowedPartition, TailSlot } from "./followed-partition.js";
 import type { FetchPosition } from "./partition-fetch-readiness.js";
@@ -90,7 +90,7 @@ export class Tail {
       followed,
       role,
       logStart: at.logStart,
-      unsynced: new InFlight(this.#window),
+      unsynced: new PushWindow(this.#window),
       appended: at.offset,
       reported: at.offset,
     };

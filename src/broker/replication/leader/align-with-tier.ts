@@ -1,7 +1,7 @@
 /** After an unclean election, the records in the bucket take precedence over the new leader's log. */
 import { hasRecords, pendingFrom, type TierRow } from "../../../controller/metadata/tier-table.js";
 import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { PartitionLog } from "../../log/partition-log.js";
 import type { Replica } from "../replica.js";
 

@@ -20,7 +20,7 @@ import type { LocalReplicas } from "../local-replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
 import type { ProduceItem } from "../request-types.js";
-import { acknowledgement } from "./append.js";
+import { acknowledgement } from "./leader-appender.js";
 
 /**
  * The maximum number of new segments per request, because each costs files and fsyncs on every replica. The client
@@ -75,15 +75,15 @@ export async function appendCopied(
   }
 
   const { end } = log;
-  const look = (): CopyOutcome | null => {
-    const verdict = acknowledgement({ replica, epoch, end }, -1);
-    if (verdict === "waits") return null;
-    return verdict === "NONE" ? { error: verdict, message: null, start: log.visibleStart, end } : copyError(verdict);
+  const check = (): CopyOutcome | null => {
+    const result = acknowledgement({ replica, epoch, end }, -1);
+    if (result === "waits") return null;
+    return result === "NONE" ? { error: result, message: null, start: log.visibleStart, end } : copyError(result);
   };
   const expired = () => copyError("REQUEST_TIMED_OUT");
   return (
-    look() ??
-    (await waiting.until({ tryComplete: look, onExpiration: expired, awaited: [{ replica, end }], timeoutMs }))
+    check() ??
+    (await waiting.until({ tryComplete: check, onExpiration: expired, awaited: [{ replica, end }], timeoutMs }))
   );
 }
 

@@ -1,7 +1,7 @@
 /** Records when each stage of a traced produce request was reached: written, synced, replicated. */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import type { ReplicaSignal } from "../replica-change-notifier.js";
+import type { ReplicaChangeNotifier } from "../replica-change-notifier.js";
 import type { Replica } from "../replica.js";
 import { maximalIsr } from "./isr-and-watermark-rules.js";
 
@@ -27,7 +27,7 @@ export class AppendTrace {
   follow(
     waits: readonly { readonly replica: Replica; readonly end: number }[],
     { acks }: { readonly acks: 0 | 1 | -1 },
-    signal: ReplicaSignal,
+    signal: ReplicaChangeNotifier,
   ): void {
     const later = acks === -1 ? Infinity : 0;
     for (const { replica, end } of waits) {
@@ -41,9 +41,9 @@ export class AppendTrace {
         follower: null,
       };
       this.partitions.push(stages);
-      const look = () => note(stages, replica, end, this.clock);
-      this.#stops.push(signal.on(replica.key, look));
-      look();
+      const noteStages = () => note(stages, replica, end, this.clock);
+      this.#stops.push(signal.on(replica.key, noteStages));
+      noteStages();
     }
   }
 

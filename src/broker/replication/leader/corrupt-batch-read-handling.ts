@@ -8,7 +8,7 @@ import { isPromise } from "../../../platform/base/cross-realm-type-checks.js";
 import { AwaitsRepair, LogError, type ReadPlan } from "../../log/partition-log.js";
 import type { LostRange } from "../../log/repair/log-repair.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 import { readRecords } from "../../log/read/read-records.js";
 import type { INTERRUPTED, ReadOptions, ReadRecords } from "../../log/read/read-records.js";
@@ -63,14 +63,15 @@ export function isCorruption(error: unknown): error is LogError {
 export function onCorruption(world: World, replica: Replica, error: LogError, from: Offset): CorruptionError {
   const { topic, partition, role, log } = replica;
   if (error instanceof AwaitsRepair) return "KAFKA_STORAGE_ERROR";
-  const place = toOffset(Math.max(error.at ?? from, log.start)); // the corrupt header may be below the log start offset
-  log.repair.mark(place);
+  // the corrupt header may be below the log start offset
+  const corruptOffset = toOffset(Math.max(error.at ?? from, log.start));
+  log.repair.mark(corruptOffset);
   const { isExpected } = log.repair;
   if (replica.shouldLogCorruption()) {
     const fields = { event: "corruption-found", topic, partition, detail: error.message, repairs: isExpected } as const;
     world.logger.error(fields, "records on disk are corrupt or missing");
     const hasOtherCopy = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower";
-    world.events.notePartition(replica, { kind: "damage-found", offset: place, hasOtherCopy });
+    world.events.notePartition(replica, { kind: "damage-found", offset: corruptOffset, hasOtherCopy });
   }
   return isExpected ? "KAFKA_STORAGE_ERROR" : "CORRUPT_MESSAGE";
 }

@@ -1,5 +1,5 @@
 /** Counts what clients read. Followers' fetches are not counted. */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { ReadRecords } from "../../log/read/read-records.js";
 import type { FetchedPartition, Lookup } from "../request-types.js";

@@ -55,16 +55,16 @@ export async function deleteRecords(
     });
   }
   replica.notifyMoved();
-  const look = (): DeleteOutcome | null => {
+  const check = (): DeleteOutcome | null => {
     if (replica.role.name !== "leader" || replica.epoch !== epoch) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
     const low = BigInt(lowWatermark(replica, coordination.image));
     return low < to ? null : { error: "NONE", lowWatermark: low };
   };
   const expired = () => errorOutcome("REQUEST_TIMED_OUT");
   return (
-    look() ??
+    check() ??
     (await waiting.until({
-      tryComplete: look,
+      tryComplete: check,
       onExpiration: expired,
       awaited: [{ replica, end: ANY_MOVE }],
       timeoutMs: options.timeoutMs,

@@ -18,9 +18,9 @@ const DEPENDS_ON_SETTINGS: ReadonlySet<ErrorName> = new Set([
 ]);
 
 /** The result must reach the log synchronously, which then answers it as a duplicate instead of appending it. */
-export function exemptRetry(verdict: Rejected, records: Uint8Array, log: Pick<PartitionLog, "hasBatch">): Validated {
-  if (!DEPENDS_ON_SETTINGS.has(verdict.error)) return verdict;
+export function exemptRetry(result: Rejected, records: Uint8Array, log: Pick<PartitionLog, "hasBatch">): Validated {
+  if (!DEPENDS_ON_SETTINGS.has(result.error)) return result;
   const header = idempotentHeader(records);
   const isRetry = header?.bytes === records.length && log.hasBatch(header) && isIntact(records, 0, header.bytes);
-  return isRetry ? { ok: true, batch: records, header } : verdict;
+  return isRetry ? { ok: true, batch: records, header } : result;
 }

@@ -11,10 +11,10 @@ import { epoch as toEpoch, type NodeId } from "../../../platform/base/branded-id
 import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/broker-facing-interface.js";
 import { mayJoin } from "../../../controller/coordination/decide/replica-disk-conditions.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
-import { unreachableMs } from "../../../controller/coordination/peer-health-reports.js";
+import { unreachableMs } from "../../../controller/coordination/peer-reports.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import {
   lagDeadlineMs,
   onProposalRejected,
@@ -64,7 +64,7 @@ export class IsrProposals {
   readonly #behind = new Set<Replica>();
   /** Leaders whose high watermark waits for a joining follower. They are checked at the first deadline. */
   readonly #joining = new Set<Replica>();
-  #look: { readonly atMs: number; readonly timer: Timer } | null = null;
+  #nextCheck: { readonly atMs: number; readonly timer: Timer } | null = null;
   #closed = false;
 
   constructor(
@@ -101,7 +101,7 @@ export class IsrProposals {
     if (updateJoining(view, this.#rules(replica, view))) replica.progressed();
     for (const { untilMs } of view.joining) {
       this.#joining.add(replica);
-      this.#lookAt(untilMs);
+      this.#scheduleCheck(untilMs);
     }
   }
 
@@ -110,17 +110,17 @@ export class IsrProposals {
     const dueMs = lagDeadlineMs(view, { leaderEnd: replica.log.writtenEnd, lagMaxMs: this.#lagMaxMs });
     if (dueMs === null) return;
     this.#behind.add(replica);
-    this.#lookAt(dueMs);
+    this.#scheduleCheck(dueMs);
   }
 
   /** Rechecks lagging followers, because replica.lag.time.max.ms may have changed. */
   onSettings(): void {
-    if (this.#behind.size > 0) this.#lookAt(this.world.clock.nowMs());
+    if (this.#behind.size > 0) this.#scheduleCheck(this.world.clock.nowMs());
   }
 
   close(): void {
     this.#closed = true;
-    this.#look?.timer.cancel();
+    this.#nextCheck?.timer.cancel();
     this.#behind.clear();
     this.#joining.clear();
     this.#queue.clear();
@@ -128,17 +128,17 @@ export class IsrProposals {
 
   readonly #lagMaxMs = (): number => Math.max(LAG_MIN_MS, this.lagSetting());
 
-  #lookAt(dueMs: number): void {
-    if (this.#look !== null && this.#look.atMs <= dueMs) return;
-    this.#look?.timer.cancel();
-    this.#look = {
+  #scheduleCheck(dueMs: number): void {
+    if (this.#nextCheck !== null && this.#nextCheck.atMs <= dueMs) return;
+    this.#nextCheck?.timer.cancel();
+    this.#nextCheck = {
       atMs: dueMs,
-      timer: this.world.clock.after(boundedDelayMs(dueMs - this.world.clock.nowMs()), () => this.#lookAtAll()),
+      timer: this.world.clock.after(boundedDelayMs(dueMs - this.world.clock.nowMs()), () => this.#checkAll()),
     };
   }
 
-  #lookAtAll(): void {
-    this.#look = null;
+  #checkAll(): void {
+    this.#nextCheck = null;
     const joining = [...this.#joining];
     this.#joining.clear();
     for (const replica of joining) this.#watchJoining(replica);
@@ -155,7 +155,7 @@ export class IsrProposals {
       this.#behind.delete(replica);
       if (dueMs !== null) this.consider(replica);
     }
-    if (nextMs < Infinity) this.#lookAt(nextMs);
+    if (nextMs < Infinity) this.#scheduleCheck(nextMs);
   }
 
   #wanted(replica: Replica): readonly NodeId[] | null {
@@ -260,9 +260,9 @@ export class IsrProposals {
     const outcomes = await this.coordination.alterIsr(proposals.map((one) => this.#change(one)));
     this.#calls--;
     if (this.#closed) return;
-    const verdicts = proposals.map((one, i) => this.#settle(one, outcomes[i] ?? NO_RESPONSE));
-    const unknown = proposals.filter((_, i) => verdicts[i] === "unknown");
-    const rejected = proposals.filter((_, i) => verdicts[i] === "refused");
+    const results = proposals.map((one, i) => this.#settle(one, outcomes[i] ?? NO_RESPONSE));
+    const unknown = proposals.filter((_, i) => results[i] === "unknown");
+    const rejected = proposals.filter((_, i) => results[i] === "refused");
     if (unknown.length > 0) this.world.clock.after(RETRY_MS, () => this.#retry(unknown));
     if (rejected.length > 0)
       this.world.clock.after(REJECTED_PAUSE_MS, () => rejected.forEach(({ replica }) => this.#reconsider(replica)));

@@ -9,7 +9,7 @@
 import type { Coordination, Drainer, LeaderMove } from "../../../controller/coordination/broker-facing-interface.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import { ANY_MOVE, type Purgatory } from "../purgatory.js";
 import { keyOf, type Replica } from "../replica.js";

@@ -4,14 +4,14 @@
  *
  * The evidence is a recent confirmation by the controller, or an in-sync follower that has fetched the batch in this
  * leader epoch. A confirmation lapses whenever a heartbeat is late, so a batch without evidence waits and is not
- * rejected. network-isolation.ts ends a hopeless wait.
+ * rejected. isolation-detector.ts ends a hopeless wait.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
 import type { LeaderView } from "./isr-and-watermark-rules.js";
-import { isConfirmed, type Confirmation } from "./network-isolation.js";
+import { isConfirmed, type Confirmation } from "./isolation-detector.js";
 
 const POLL_MS = 20;
 /**

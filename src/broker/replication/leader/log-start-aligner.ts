@@ -5,8 +5,8 @@
  */
 import { alignmentMarker } from "../../../controller/metadata/tier-table.js";
 import { type NodeId, offset } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import type { ReplicaSignal } from "../replica-change-notifier.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ReplicaChangeNotifier } from "../replica-change-notifier.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
 import type { LeaderView } from "./isr-and-watermark-rules.js";
@@ -22,7 +22,7 @@ export class LogStartAligner {
   constructor(
     readonly world: World,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "directories">,
-    readonly signal: Pick<ReplicaSignal, "onAny">,
+    readonly signal: Pick<ReplicaChangeNotifier, "onAny">,
   ) {}
 
   /** Watches the replicas only while a marker may exist. Must run before the metadata is applied to them. */

@@ -2,7 +2,7 @@
 import { hasRecords } from "../../../controller/metadata/tier-table.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError } from "../../log/types.js";
 import type { FoundLeader } from "../local-replicas.js";

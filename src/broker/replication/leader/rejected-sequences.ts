@@ -3,7 +3,7 @@
  * log/producers/sequence-and-epoch-checks.ts uses it to keep later batches from overtaking the retry.
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
-import { precedes } from "../../log/producers/producer-state.js";
+import { precedes } from "../../log/producers/producer-state-manager.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { HEADER_BYTES, MAGIC, readBatchHeader, type BatchHeader } from "../../../protocol/records/batch.js";
 import type { Clock } from "../../../platform/world/clock.js";

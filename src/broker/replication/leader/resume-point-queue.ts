@@ -3,7 +3,7 @@
  * background, one log at a time, and delays no other partition of a fetch. The follower asks again meanwhile.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { AwaitsRepair, LogError } from "../../log/partition-log.js";
 import { encodeResumePoint } from "../../log/resume-point.js";
 import type { LogDirectories } from "../log-directories.js";

@@ -4,7 +4,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/branded-id-types.js";
 import { emptyBatches } from "../../log/repair/empty-batches.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 
 /**

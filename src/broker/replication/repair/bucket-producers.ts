@@ -1,5 +1,5 @@
 /** Loads the producer state at the end of the tier in the background, so that an outage delays no other repair. */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ResumePoint } from "../../log/resume-point.js";
 import type { Replica } from "../replica.js";
 import type { Tier } from "../tier-interface.js";

@@ -3,7 +3,7 @@ import type { Coordination } from "../../../controller/coordination/broker-facin
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { REPLICA_REPAIR_LEVEL } from "../../../controller/metadata/records.js";
 import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readBatchHeader } from "../../../protocol/records/batch.js";
 import type { CorruptRange } from "../../log/recover/corrupt-range.js";
 import type { ProducerHolder } from "../../log/repair/corruption-state.js";

@@ -4,9 +4,9 @@ import type { PartitionImage } from "../../../controller/metadata/image-interfac
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import { offset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Semaphore } from "../../../platform/base/semaphore.js";
-import { Signal } from "../../../platform/world/condition-variable.js";
+import { Signal } from "../../../platform/world/signal.js";
 import { isCrowded, isFull } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { LogError } from "../../log/partition-log.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";

@@ -7,7 +7,7 @@
  */
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import { keyOf, type Replica } from "../replica.js";

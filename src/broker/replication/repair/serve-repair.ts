@@ -1,7 +1,7 @@
 /** Reads a replica for the repair of another. Every checksum is verified, so corrupt records are never copied. */
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { isCrowded } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { AwaitsRepair, LogError } from "../../log/partition-log.js";
 import { INTERRUPTED } from "../../log/read/read-records.js";
 import { encodeResumePoint } from "../../log/resume-point.js";

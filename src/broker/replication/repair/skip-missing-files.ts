@@ -1,6 +1,6 @@
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { offset } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 
 /** Raises the log start offset past the oldest segment files, which every replica has lost. */

@@ -1,6 +1,6 @@
 /** One pass over the logs that the broker had when the pass began or resumed. */
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
 import { MIN_COST_BYTES, nextRange, remainingBytes, STEP_BYTES, type Cursor } from "./schedule.js";

@@ -4,7 +4,7 @@
  */
 import { boundedDelayMs } from "../../../platform/base/clamp-timer-delay.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { IoRate } from "../compaction/io-rate.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import { loadProgress, saveProgress } from "./progress-file.js";

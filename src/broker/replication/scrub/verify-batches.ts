@@ -2,7 +2,7 @@
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { bytesTotal, concatBytes } from "../../../platform/base/bytes.js";
 import { isExhausted } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
 import { PooledFile } from "../../log/files/file-pool.js";
 import { LogError, type ReadPlan } from "../../log/partition-log.js";

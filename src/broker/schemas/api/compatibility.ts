@@ -2,7 +2,7 @@
 import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
 import type { Incompatibility } from "../../../protocol/schemas/schema-format-interface.js";
 import { configInForce } from "../state/effective-compatibility-and-mode.js";
-import type { Version } from "../state/in-memory-registry.js";
+import type { Version } from "../state/registry-state.js";
 import { checkValid, findText, type Posted, readPosted } from "./posted-schema.js";
 import { type ApiRequest, demand, flag, ok, throwVersionNotFound, versionNumber } from "./request.js";
 

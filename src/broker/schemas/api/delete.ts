@@ -2,7 +2,7 @@
 import { rejectCall } from "../errors.js";
 import type { RegistryRecord } from "../state/records.js";
 import { checkWritable } from "../state/effective-compatibility-and-mode.js";
-import type { RegistryState, Version } from "../state/in-memory-registry.js";
+import type { RegistryState, Version } from "../state/registry-state.js";
 import {
   type RouteResult,
   type ApiRequest,

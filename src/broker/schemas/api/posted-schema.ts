@@ -2,7 +2,7 @@
 import { SCHEMA_LIMITS } from "../../../protocol/schemas/schema-format-interface.js";
 import { REGISTRY_LIMITS } from "../limits.js";
 import type { Fingerprints } from "../parsing/parse-compare-worker-job.js";
-import type { Candidate, PostedSchema } from "../parsing/caching-parser-thread-client.js";
+import type { Candidate, PostedSchema } from "../parsing/schema-parser.js";
 import { rejectCall } from "../errors.js";
 import {
   canonical,
@@ -17,7 +17,7 @@ import {
 } from "../state/schema-content-and-hash.js";
 import { importsOf, rejectReference } from "../state/resolve-schema-references.js";
 import { configInForce } from "../state/effective-compatibility-and-mode.js";
-import type { Version } from "../state/in-memory-registry.js";
+import type { Version } from "../state/registry-state.js";
 import { versionProperty, withVersionProperty } from "../state/version-property.js";
 import { type ApiRequest, bodyOf, demand, flag, plainSubject } from "./request.js";
 import { checkSchemaFields } from "./unsupported.js";

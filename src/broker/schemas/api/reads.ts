@@ -4,7 +4,7 @@ import { fieldsOf } from "../../../protocol/schemas/unsupported-confluent-featur
 import { rejectCall } from "../errors.js";
 import type { JsonObject } from "../state/schema-content-and-hash.js";
 import { importsOf } from "../state/resolve-schema-references.js";
-import type { Version } from "../state/in-memory-registry.js";
+import type { Version } from "../state/registry-state.js";
 import {
   type RouteResult,
   type ApiRequest,

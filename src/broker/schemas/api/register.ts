@@ -8,7 +8,7 @@ import { rejectCall } from "../errors.js";
 import { canonical, guidOf, isSameContent } from "../state/schema-content-and-hash.js";
 import { rejectReference } from "../state/resolve-schema-references.js";
 import { checkWritable, modeInForce } from "../state/effective-compatibility-and-mode.js";
-import type { RegistryState, Version } from "../state/in-memory-registry.js";
+import type { RegistryState, Version } from "../state/registry-state.js";
 import { withVersionProperty } from "../state/version-property.js";
 import { incompatibilities } from "./compatibility.js";
 import {

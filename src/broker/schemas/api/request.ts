@@ -1,15 +1,15 @@
 /** The request type for route handlers, and shared helpers that read its parameters and body. */
-import type { Slices } from "../../../platform/world/time-slices.js";
+import type { TimeSlices } from "../../../platform/world/time-slices.js";
 import type { RegistryResponse } from "../../../protocol/schemas/registry-request-types.js";
 import { isInContext } from "../../../protocol/schemas/unsupported-confluent-features.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
-import type { SchemaParser } from "../parsing/caching-parser-thread-client.js";
-import type { PendingCall } from "../pending-request-queue.js";
+import type { SchemaParser } from "../parsing/schema-parser.js";
+import type { PendingCall } from "../registry-request-queue.js";
 import { rejectCall } from "../errors.js";
 import type { CallAudit, RegistryAction, Rights } from "../registry-interfaces.js";
 import { type JsonObject, parseObject } from "../state/schema-content-and-hash.js";
 import type { RegistryRecord } from "../state/records.js";
-import type { RegistryState, Version } from "../state/in-memory-registry.js";
+import type { RegistryState, Version } from "../state/registry-state.js";
 
 export interface Decision {
   readonly records: readonly RegistryRecord[];
@@ -24,7 +24,7 @@ export interface ApiRequest extends PendingCall {
   readonly parser: SchemaParser;
   readonly may: Rights;
   readonly audit: CallAudit;
-  readonly slices: Slices;
+  readonly slices: TimeSlices;
   /** Runs one listing of all subjects at a time. */
   readonly list: (work: () => Promise<RegistryResponse>) => Promise<RegistryResponse>;
   readonly query: URLSearchParams;

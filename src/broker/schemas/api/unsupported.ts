@@ -12,7 +12,7 @@ import { rejectCall } from "../errors.js";
 import { canonical, type Content, type JsonObject } from "../state/schema-content-and-hash.js";
 import { importsOf } from "../state/resolve-schema-references.js";
 import { unsupportedInForce } from "../state/effective-compatibility-and-mode.js";
-import type { RegistryState, Version } from "../state/in-memory-registry.js";
+import type { RegistryState, Version } from "../state/registry-state.js";
 
 /**
  * Only these parameters are rejected. Parameters unknown to Confluent are ignored, since released clients send some.

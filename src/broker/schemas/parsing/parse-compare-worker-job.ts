@@ -1,7 +1,7 @@
 /** Parses, prints and compares schemas on a worker thread. */
 import { createHash } from "node:crypto";
 import { errorMessage, isErrorNamed } from "../../../platform/base/cross-realm-type-checks.js";
-import type { Job } from "../../../platform/world/side-effects-interface.js";
+import type { Job } from "../../../platform/world/world.js";
 import type {
   Incompatibility,
   SchemaForm,
@@ -62,7 +62,7 @@ const MESSAGE_CHARS = 2_000;
 
 export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
   return (input) => {
-    // The cast is safe, because all requests come from caching-parser-thread-client.ts.
+    // The cast is safe, because all requests come from schema-parser.ts.
     const question = unpack(input) as PrintQuestion | CompareQuestion;
     let result: JobResult<Printed | Compared>;
     try {

@@ -2,9 +2,9 @@
 import { WORKER_ENDED } from "../../../platform/world/worker-failure.js";
 import { errorCode, errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { OwnWorker, World } from "../../../platform/world/side-effects-interface.js";
+import type { OwnWorker, World } from "../../../platform/world/world.js";
 import { memoryLimits, REGISTRY_LIMITS } from "../limits.js";
-import { CallQueue, type PendingCall } from "../pending-request-queue.js";
+import { RegistryRequestQueue, type PendingCall } from "../registry-request-queue.js";
 import { RegistryRejection } from "../errors.js";
 import {
   type Compared,
@@ -19,13 +19,13 @@ import { pack, unpack } from "./thread-message-encoding.js";
 const IDLE_MS = 60_000;
 
 export class ParserThread {
-  readonly #queue: CallQueue;
+  readonly #queue: RegistryRequestQueue;
   #worker: OwnWorker | null = null;
   /** The job's timeout while a job runs, and otherwise the idle timeout. */
   #timer: Timer | null = null;
 
   constructor(private readonly world: World) {
-    this.#queue = new CallQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
+    this.#queue = new RegistryRequestQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
   }
 
   /** @throws RegistryRejection "invalidSchema" if the job fails or reaches a limit, or "store" if no thread starts */

@@ -1,6 +1,6 @@
 /** Summarizes records for the audit log. Schemas, metadata and rules are omitted, because they may contain secrets. */
 import type { CallAudit } from "../registry-interfaces.js";
-import type { RegistryState } from "./in-memory-registry.js";
+import type { RegistryState } from "./registry-state.js";
 import type { RegistryRecord } from "./records.js";
 
 const SETTINGS: readonly string[] = ["compatibilityLevel", "normalize", "validateNewSchemas", "mode"];

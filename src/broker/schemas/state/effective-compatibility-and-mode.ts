@@ -7,7 +7,7 @@ import {
 } from "../../../protocol/schemas/unsupported-confluent-features.js";
 import { rejectCall } from "../errors.js";
 import type { JsonObject } from "./schema-content-and-hash.js";
-import type { RegistryState } from "./in-memory-registry.js";
+import type { RegistryState } from "./registry-state.js";
 
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 

@@ -1,9 +1,9 @@
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import { BYTES_MAX_SETTING, REGISTRY_LIMITS } from "../limits.js";
 import { rejectCall } from "../errors.js";
 import { keyOf, type RegistryRecord, valueOf } from "./records.js";
 import { settingBytes, versionBytes } from "./heap-size-estimates.js";
-import type { RegistryState } from "./in-memory-registry.js";
+import type { RegistryState } from "./registry-state.js";
 
 /** The heap bytes that new versions and subject settings would add. Deletions count as zero. */
 export function addedBytes(state: RegistryState, records: readonly RegistryRecord[]): number {

@@ -3,7 +3,7 @@ import { SCHEMA_LIMITS, type SchemaSource } from "../../../protocol/schemas/sche
 import { REGISTRY_LIMITS } from "../limits.js";
 import { rejectCall } from "../errors.js";
 import type { Content, Reference } from "./schema-content-and-hash.js";
-import type { RegistryState, Version } from "./in-memory-registry.js";
+import type { RegistryState, Version } from "./registry-state.js";
 
 export interface Import {
   readonly name: string;

@@ -15,7 +15,7 @@ import { handler } from "../api-handler-wrapper.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 import { describeGroups } from "./describe-groups-and-offsets.js";
 import { describeLogs, describeTraffic } from "./partition-sizes-and-traffic.js";
-import { ActivityScan } from "./authorized-topic-group-scan.js";
+import { ActivityScan } from "./activity-scan.js";
 
 export const describeActivity = handler("DescribeActivity", async (services, request, context) => {
   if (!["", ...Object.keys(SPANS)].includes(request.span)) return { body: { errorCode: errorCode("INVALID_REQUEST") } };

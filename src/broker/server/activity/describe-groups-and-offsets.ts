@@ -1,12 +1,12 @@
 /** Describes the groups that this broker coordinates, their offsets, and the share group offsets that it stores. */
 import { noSums, type Span } from "../../../platform/base/counter-history.js";
-import type { Progress } from "../../groups/committed-offset-history.js";
+import type { Progress } from "../../groups/offset-history.js";
 import { openGivenUp } from "../../../protocol/wire/internal/undeliverable-share-record-counts.js";
-import { LongList } from "../../../protocol/wire/long-response-list.js";
+import { LongList } from "../../../protocol/wire/long-list.js";
 import { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-cluster-stats-api.js";
-import { doneUpTo } from "../../share/state/completed-record-history.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
-import type { ActivityScan } from "./authorized-topic-group-scan.js";
+import { doneUpTo } from "../../share/state/share-progress.js";
+import type { Input } from "../../../protocol/wire/message.js";
+import type { ActivityScan } from "./activity-scan.js";
 
 type DescribedGroup = NonNullable<Input<typeof DescribeActivityResponse>["groups"]>[number];
 

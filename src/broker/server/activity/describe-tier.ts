@@ -39,8 +39,8 @@ export const describeTier = handler("DescribeTier", async (services, request, co
       const count = counts.get(code) ?? 0;
       if (count === PROBLEMS_MAX) continue;
       counts.set(code, count + 1);
-      const place = seesTopic && { ...status.lasting, topic: name, partition };
-      problems.push({ ...place, code, detail: seesTopic && seesCluster ? detail : HIDDEN });
+      const problem = seesTopic && { ...status.lasting, topic: name, partition };
+      problems.push({ ...problem, code, detail: seesTopic && seesCluster ? detail : HIDDEN });
     }
     const total = totalSizes(led);
     const pending = { pendingBytes: total.pendingBytes ?? -1, pendingMs: total.pendingMs ?? -1 };

@@ -1,9 +1,9 @@
 /** Offsets, sizes and traffic of the partitions that this broker leads. */
-import { latelyMs, noSums, type History, type Span } from "../../../platform/base/counter-history.js";
+import { latelyMs, noSums, type CounterHistory, type Span } from "../../../platform/base/counter-history.js";
 import type { TopicImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Replica } from "../../replication/replica.js";
 import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/topic-client-traffic-counters.js";
-import type { ActivityScan } from "./authorized-topic-group-scan.js";
+import type { ActivityScan } from "./activity-scan.js";
 
 /** Above this number of partitions, a scan of all replicas replaces individual lookups. */
 const LOOKUPS_MAX = 5_000;
@@ -58,11 +58,14 @@ export async function describeTraffic(walk: ActivityScan, span: Span) {
   return { sinceMs: traffic.sinceMs, rates: [ratesOf(walk, histories)], markers, ...flows((column) => sums[column]) };
 }
 
-function historiesOf({ services }: ActivityScan, topics: readonly { readonly name: string }[]): readonly History[] {
+function historiesOf(
+  { services }: ActivityScan,
+  topics: readonly { readonly name: string }[],
+): readonly CounterHistory[] {
   return topics.flatMap(({ name }) => services.replicas.traffic.topics.get(name)?.history.amounts ?? []);
 }
 
-function ratesOf({ nowMs }: ActivityScan, histories: readonly History[]) {
+function ratesOf({ nowMs }: ActivityScan, histories: readonly CounterHistory[]) {
   const amounts = histories.map((one) => one.lately(nowMs));
   return flows((column) => (amounts.reduce((sum, one) => sum + (one[column] ?? 0), 0) * 1000) / latelyMs(nowMs));
 }

@@ -14,12 +14,12 @@
  * as soon as these batches have their offsets. Versions 0-2 are advertised, and close the connection (KAFKA-18659).
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
-import { andThen } from "../../../platform/base/synchronous-promise.js";
+import { andThen } from "../../../platform/base/sync-promise.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
-import { failed } from "../../replication/leader/append.js";
+import type { Input } from "../../../protocol/wire/message.js";
+import { failed } from "../../replication/leader/leader-appender.js";
 import type { ProduceItem, ProduceOutcome } from "../../replication/request-types.js";
 import { leaderEndpoints } from "../metadata-response-fields.js";
 import { handler } from "../api-handler-wrapper.js";

@@ -18,7 +18,7 @@
  * Not supported: the KRaft fields of v12, v17 and v18, because Kontiki's metadata quorum uses a separate protocol.
  */
 import { nodeId } from "../../../platform/base/branded-id-types.js";
-import { andThen, type Eventually } from "../../../platform/base/synchronous-promise.js";
+import { andThen, type Eventually } from "../../../platform/base/sync-promise.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
 import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/request-types.js";
@@ -140,7 +140,7 @@ function deniedPartitions(
   partitions: readonly SessionPartition[],
   context: RequestContext,
 ): ReadonlySet<SessionPartition> {
-  const verdicts = new Map<string, boolean>();
+  const permitted = new Map<string, boolean>();
   let denied: Set<SessionPartition> | null = null;
   let last = "";
   let allowed = true;
@@ -148,9 +148,9 @@ function deniedPartitions(
     const key = one.topic === "" ? one.topicId : one.topic;
     if (key !== last) {
       last = key; // a topic's partitions are usually next to each other
-      const known = verdicts.get(key);
+      const known = permitted.get(key);
       allowed = known ?? context.mayUseTopic("read", { name: one.topic, topicId: one.topicId }, coordination.image);
-      if (known === undefined) verdicts.set(key, allowed);
+      if (known === undefined) permitted.set(key, allowed);
     }
     if (!allowed) (denied ??= new Set()).add(one);
   }

@@ -19,7 +19,7 @@ import type { MetadataImage, TopicImage } from "../../../controller/metadata/ima
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { authorizedOnCluster, authorizedOperations } from "../shared-authorization-checks.js";
 import { brokersOn, controllerOf, isTopicName, partitionFields } from "../metadata-response-fields.js";
 import { AUDIT_LIMITS } from "../audit/audit-trail.js";

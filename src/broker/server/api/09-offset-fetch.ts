@@ -14,9 +14,9 @@
 import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { LongList } from "../../../protocol/wire/long-response-list.js";
+import { LongList } from "../../../protocol/wire/long-list.js";
 import { OffsetFetchResponse, type OffsetFetchRequest } from "../../../protocol/wire/messages/09-offset-fetch.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";

@@ -24,15 +24,15 @@ const SHARE_SINCE = 6;
 
 export const findCoordinator = handler("FindCoordinator", (services, request, context) => {
   const find = (key: string) => {
-    const { error, message, ...place } = placeOf(services, context, request.keyType, key);
-    const shown = asDialled(services.coordination.image, context.connection, place);
+    const { error, message, ...coordinator } = findGroupCoordinator(services, context, request.keyType, key);
+    const shown = asDialled(services.coordination.image, context.connection, coordinator);
     return { ...shown, errorCode: errorCode(error), errorMessage: message };
   };
   if (context.version < 4) return { body: find(request.key) };
   return { body: { coordinators: request.coordinatorKeys.map((key) => ({ key, ...find(key) })) } };
 });
 
-function placeOf(
+function findGroupCoordinator(
   services: BrokerServices,
   context: RequestContext,
   keyType: number,
@@ -43,15 +43,15 @@ function placeOf(
       if (!context.may("describe", "group", key)) return coordinatorUnknown(DENIED.group.error, DENIED.group.message);
       return services.groups.find(key, context.connection.listener);
     case TRANSACTION:
-      return transactionPlaceOf(services, context, key);
+      return findTransactionCoordinator(services, context, key);
     case SHARE:
-      return sharePlaceOf(services, context, key);
+      return findShareCoordinator(services, context, key);
     default:
       return coordinatorUnknown("INVALID_REQUEST", `Unknown coordinator type ${keyType}.`);
   }
 }
 
-function transactionPlaceOf(
+function findTransactionCoordinator(
   { transactions }: BrokerServices,
   context: RequestContext,
   key: string,
@@ -61,7 +61,7 @@ function transactionPlaceOf(
   return transactions.find(key, context.connection.listener);
 }
 
-function sharePlaceOf(
+function findShareCoordinator(
   { shareState }: BrokerServices,
   context: RequestContext,
   text: string,

@@ -8,7 +8,7 @@
  * groups, so that the schema registry can detect other registries.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { LongList } from "../../../protocol/wire/long-response-list.js";
+import { LongList } from "../../../protocol/wire/long-list.js";
 import { ListGroupsResponse } from "../../../protocol/wire/messages/16-list-groups.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import { handler } from "../api-handler-wrapper.js";

@@ -10,11 +10,11 @@
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
 import { ADVERTISED } from "../../../protocol/wire/supported-apis.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../api-versions-extra-fields.js";
 import { handler } from "../api-handler-wrapper.js";
 import { admitNode, nodeThatShows } from "../peers/node-authentication.js";
-import { short } from "../quotas/client-usage-tracking.js";
+import { short } from "../quotas/quota-accounts.js";
 import { QUORUM_APIS } from "../raft-only-api-list.js";
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;

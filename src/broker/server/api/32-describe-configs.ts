@@ -16,7 +16,7 @@ import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from "../../../protocol/wire/messages/32-describe-configs.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { THIS_IS_BROKER } from "../../../platform/base/stable-error-message-phrases.js";
 import { configDenial } from "../shared-authorization-checks.js";
 import { isTopicName } from "../metadata-response-fields.js";

@@ -12,7 +12,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
-import type { EarlyDeletion } from "../../replication/disks/disk-pressure-deletion-history.js";
+import type { EarlyDeletion } from "../../replication/disks/early-deletions.js";
 import type { Replica } from "../../replication/replica.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";

@@ -7,7 +7,7 @@
  * Lists the ids that the client may DESCRIBE; another broker of the cluster sees all. Unknown states in the filter are
  * returned, and match nothing.
  */
-import { EncodedList } from "../../../protocol/wire/incremental-array-encoder.js";
+import { EncodedList } from "../../../protocol/wire/encoded-list.js";
 import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { STATUS_NAMES } from "../../transactions/transaction.js";

@@ -7,7 +7,7 @@
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { DescribeTopicPartitionsResponse } from "../../../protocol/wire/messages/75-describe-topic-partitions.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import { authorizedOperations } from "../shared-authorization-checks.js";
 import { isTopicName, partitionFields } from "../metadata-response-fields.js";
 import { handler } from "../api-handler-wrapper.js";

@@ -7,7 +7,7 @@
  */
 import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import { NO_GROUP_ID, reject, type Rejection } from "../../groups/member.js";
-import type { StartOffset } from "../../groups/share/partition-state-lifecycle.js";
+import type { StartOffset } from "../../groups/share/share-state-lifecycle.js";
 import type { TopicImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { DENIED } from "../shared-authorization-checks.js";

@@ -7,7 +7,7 @@ import type { ConfigType } from "../../../controller/metadata/image-interfaces.j
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { configDenial } from "../shared-authorization-checks.js";
-import { alterEach, resultAt, splitDuplicates, type Outcome, type Verdict } from "../admin-handler-helpers.js";
+import { alterEach, resultAt, splitDuplicates, type Outcome, type ValidatedChange } from "../admin-handler-helpers.js";
 import type { RequestContext } from "../request-context.js";
 import { configTypeOf } from "../config-codes.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
@@ -27,16 +27,16 @@ export async function alterResources<R extends Resource, Change>(
   { coordination }: BrokerServices,
   context: RequestContext,
   resources: readonly R[],
-  changeOf: (resource: R, type: ConfigType) => Verdict<Change>,
+  changeOf: (resource: R, type: ConfigType) => ValidatedChange<Change>,
   command: (changes: readonly Change[]) => AdminCommand,
 ) {
   const keyOf = (one: R) => `${one.resourceType}/${one.resourceName}`;
   const duplicates = new Set(splitDuplicates(resources, keyOf).duplicates);
-  const verdicts = resources.map((resource) => {
+  const validated = resources.map((resource) => {
     const type = duplicates.has(keyOf(resource)) ? DUPLICATE : typeOf(context, resource);
     return [resource, typeof type === "string" ? changeOf(resource, type) : type] as const;
   });
-  const altered = await alterEach(verdicts, async (changes) => {
+  const altered = await alterEach(validated, async (changes) => {
     const reply = await coordination.admin(command(changes), DEADLINE_MS);
     return changes.map((_, i) => resultAt(reply, i));
   });

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { AUDIT_LOG, type Logger } from "../../../platform/world/logger.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { principalText } from "../../../protocol/security/principal.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { Caller } from "../../schemas/registry-interfaces.js";

@@ -1,5 +1,5 @@
 /** Classifies every API for the audit log. An API that is missing here does not compile. */
-import type { Eventually } from "../../../platform/base/synchronous-promise.js";
+import type { Eventually } from "../../../platform/base/sync-promise.js";
 import { addressText } from "../../../platform/world/host-port-format.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 import type { HandlerResult } from "../reply.js";

@@ -1,6 +1,6 @@
 /** The rules that derive administrative changes from a request and its response. */
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
-import type { Infer, Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Infer, Input } from "../../../protocol/wire/message.js";
 import type { ApiName, Messages, OwnApiName } from "../../../protocol/wire/supported-apis.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 import type { RequestContext } from "../request-context.js";

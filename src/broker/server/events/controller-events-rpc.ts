@@ -2,7 +2,7 @@
 import { callOnce, serveCalls } from "../../../controller/coordination/calls/single-call.js";
 import type { SourceState } from "../../../platform/base/cluster-event-types.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { select, type EventQuery, type Selection } from "./filter-by-query.js";
 import { ReadThrottle } from "./read-throttle.js";
 

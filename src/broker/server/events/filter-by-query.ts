@@ -6,7 +6,7 @@ import {
   type EventRing,
   type NodeEntry,
   type PartitionEntry,
-} from "../../../platform/world/recent-events-buffer.js";
+} from "../../../platform/world/event-ring.js";
 
 export interface EventQuery {
   readonly topic: string | null;

@@ -3,7 +3,7 @@ import { NO_UUID } from "../../../platform/base/branded-id-types.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import type { FetchedPartition } from "../../replication/request-types.js";
 import { leaderEndpoints } from "../metadata-response-fields.js";
 import type { Addressed } from "../per-client-advertised-host.js";

@@ -5,10 +5,10 @@ import { NODE } from "../../../protocol/security/principal.js";
 import type { ConnectionContext } from "../request-context.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 import { classOf } from "./per-api-budget-classes.js";
-import { type ClientMemory, STALLED_MS } from "./shared-connection-memory-pool.js";
-import type { HeldRequest } from "./per-request-reservation.js";
-import { type AccountOwner, RequestAccount } from "./connection-request-accounting.js";
-import { ResponseAccount } from "./connection-response-accounting.js";
+import { type ClientMemory, STALLED_MS } from "./client-memory.js";
+import type { RequestReservation } from "./request-reservation.js";
+import { type AccountOwner, RequestAccount } from "./request-account.js";
+import { ResponseAccount } from "./response-account.js";
 
 export interface ConnectionState {
   readonly context: () => ConnectionContext;
@@ -63,7 +63,7 @@ export class ConnectionMemory implements AccountOwner {
   }
 
   /** If this returns false, the connection is either resumed later or closed. */
-  mayBegin({ apiKey }: HeldRequest): boolean {
+  mayBegin({ apiKey }: RequestReservation): boolean {
     const { connections, pacer } = this.#memory;
     if (this.#isEvicted) return false;
     if (this.isNode()) return connections.use(this, "node");
@@ -73,7 +73,7 @@ export class ConnectionMemory implements AccountOwner {
   }
 
   /** Releases a completed request. The client id is now known, so the connection's memory is attributed to it. */
-  finish(request: HeldRequest): void {
+  finish(request: RequestReservation): void {
     this.requests.finish(request);
     if (this.#isAttributed || !this.isAuthenticated()) return;
     this.#isAttributed = true;
@@ -88,7 +88,7 @@ export class ConnectionMemory implements AccountOwner {
   }
 
   /** @param queued the requests that have not started; running requests keep their memory until they complete */
-  close(queued: readonly HeldRequest[]): void {
+  close(queued: readonly RequestReservation[]): void {
     this.#memory.reclaimers.delete(this.#reclaim);
     this.#memory.connections.close(this);
     this.requests.discardNext();

@@ -2,7 +2,7 @@
  * Spreads a burst of requests over several turns of the event loop. It does not use `world.slices`: requests would
  * queue behind all background work, and each turn would pay for a timer.
  */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 const TURN_MAX_MS = 10;
 

@@ -5,8 +5,8 @@
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { Lease } from "../../../platform/world/memory-backpressure-pool.js";
 import type { Connection } from "../../../platform/world/network.js";
-import { DeferredBytes } from "../../../platform/base/lazy-file-region.js";
-import { CHUNK_MIN_BYTES, type ClientMemory } from "./shared-connection-memory-pool.js";
+import { DeferredBytes } from "../../../platform/base/deferred-bytes.js";
+import { CHUNK_MIN_BYTES, type ClientMemory } from "./client-memory.js";
 
 /** Below this size, copying is as cheap as sendfile. */
 export const SENDFILE_MIN_BYTES = 32 * 1024;

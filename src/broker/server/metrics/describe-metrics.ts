@@ -11,8 +11,8 @@ import type {
   DescribeMetricsRequest,
   DescribeMetricsResponse,
 } from "../../../protocol/wire/internal/describe-metrics.js";
-import type { Infer, Input } from "../../../protocol/wire/message-declaration-dsl.js";
-import type { Slice, Slices } from "../../../platform/world/time-slices.js";
+import type { Infer, Input } from "../../../protocol/wire/message.js";
+import type { Slice, TimeSlices } from "../../../platform/world/time-slices.js";
 import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
@@ -30,7 +30,7 @@ const PUSHED = "kafka_client_";
 interface Services {
   readonly nodeId: NodeId;
   readonly reporting: Reporting;
-  readonly world: { readonly slices: Slices };
+  readonly world: { readonly slices: TimeSlices };
 }
 
 export const describeMetrics = handler("DescribeMetrics", metricsFor);

@@ -28,7 +28,7 @@ export interface LetterProducerParts {
 
 type Outcome = Awaited<ReturnType<LetterProducer["produce"]>>;
 
-export class PeerLetterProducer implements LetterProducer {
+export class DeadLetterProducer implements LetterProducer {
   readonly #inFlight = new Set<{ readonly to: LetterPartition; readonly resolve: (outcome: Outcome) => void }>();
 
   constructor(readonly parts: LetterProducerParts) {

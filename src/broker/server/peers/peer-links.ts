@@ -6,12 +6,12 @@ import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { ProtocolError } from "../../../protocol/wire/frame.js";
-import type { Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../protocol/wire/message.js";
 import { PeerTimeouts } from "../../replication/follower/adaptive-fetch-size-timeouts.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "../../replication/follower/replica-client.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ConnectionContext } from "../request-context.js";
 import { claimAsText, claimOf, PEER_SOFTWARE, type Purpose } from "./peer-handshake.js";
 

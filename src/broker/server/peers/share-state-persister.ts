@@ -20,7 +20,7 @@ import { rejection, type ShareCoordinator, type StateOutcome } from "../../share
 import type { StateRequest } from "../../share/state/state-transitions.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { SHARE_COORDINATOR_FULL } from "../../../platform/base/stable-error-message-phrases.js";
 import { askCoordinator, type StateItem, type StateLinks } from "./share-state-messages.js";
 
@@ -53,7 +53,7 @@ export interface PersisterParts {
   readonly links: StateLinks;
 }
 
-export class PeerPersister implements Persister {
+export class ShareStatePersister implements Persister {
   readonly #calls = new Set<Call>();
   /** The calls to send to other brokers at the end of this tick. */
   readonly #outgoing = new Map<string, { readonly to: NodeId; readonly calls: Call[] }>();

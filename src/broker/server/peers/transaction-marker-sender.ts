@@ -9,9 +9,9 @@ import {
   WriteTxnMarkersResponse,
 } from "../../../protocol/wire/messages/27-write-txn-markers.js";
 import type { TopicPartition } from "../../transactions/transaction.js";
-import type { MarkerLinks } from "../../transactions/markers.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import { Batches, type Pending } from "./per-receiver-request-batcher.js";
+import type { MarkerLinks } from "../../transactions/marker-writer.js";
+import type { World } from "../../../platform/world/world.js";
+import { RequestBatcher, type Pending } from "./request-batcher.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 2;
@@ -36,8 +36,8 @@ interface Marker {
   readonly end: TransactionEnd;
 }
 
-export class PeerMarkers implements MarkerLinks {
-  readonly #batches = new Map<NodeId, Batches<Marker, ErrorName>>();
+export class TransactionMarkerSender implements MarkerLinks {
+  readonly #batches = new Map<NodeId, RequestBatcher<Marker, ErrorName>>();
 
   constructor(
     readonly world: World,
@@ -47,7 +47,7 @@ export class PeerMarkers implements MarkerLinks {
   writeMarker(to: NodeId, where: TopicPartition, end: TransactionEnd): Promise<ErrorName> {
     let batches = this.#batches.get(to);
     if (batches === undefined) {
-      batches = new Batches(this.world.clock, MARKERS_MAX, (markers) => this.#send(to, markers));
+      batches = new RequestBatcher(this.world.clock, MARKERS_MAX, (markers) => this.#send(to, markers));
       this.#batches.set(to, batches);
     }
     return batches.add({ where, end });

@@ -9,11 +9,11 @@ import {
 import type { TransactionalProducer, TransactionVerifier } from "../../replication/transaction-verifier.js";
 import type { TransactionCoordinator } from "../../transactions/coordinator.js";
 import type { TopicPartition } from "../../transactions/transaction.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { messagesOf } from "../../../protocol/wire/supported-apis.js";
 import type { KnownTransaction } from "../../transactions/hanging-transactions.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { Batches, type Pending } from "./per-receiver-request-batcher.js";
+import { RequestBatcher, type Pending } from "./request-batcher.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 5;
@@ -45,7 +45,7 @@ export interface TransactionVerifierParts {
  * transaction is still completing.
  */
 export class PeerTransactionVerifier implements TransactionVerifier {
-  readonly #batches = new Map<NodeId, Batches<Question, ErrorName>>();
+  readonly #batches = new Map<NodeId, RequestBatcher<Question, ErrorName>>();
 
   constructor(
     readonly world: World,
@@ -74,7 +74,7 @@ export class PeerTransactionVerifier implements TransactionVerifier {
     let batches = this.#batches.get(coordinator);
     if (batches === undefined) {
       const isHere = coordinator === this.parts.nodeId;
-      batches = new Batches<Question, ErrorName>(this.world.clock, QUESTIONS_MAX, (questions) =>
+      batches = new RequestBatcher<Question, ErrorName>(this.world.clock, QUESTIONS_MAX, (questions) =>
         isHere ? this.#askHere(questions) : this.#askThere(coordinator, questions),
       );
       this.#batches.set(coordinator, batches);

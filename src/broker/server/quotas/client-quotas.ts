@@ -17,7 +17,7 @@ import { NODE } from "../../../protocol/security/principal.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { RequestContext } from "../request-context.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { Accounts, type Account, type QuotaWindows } from "./client-usage-tracking.js";
+import { QuotaAccounts, type Account, type QuotaWindows } from "./quota-accounts.js";
 import { quotasIn } from "./stored-quotas.js";
 
 /** The resources that a request used. */
@@ -32,14 +32,14 @@ export interface Cost {
 export class ClientQuotas {
   /** Checked for each request: nothing is measured while there is no quota. */
   inForce = false;
-  readonly #accounts: Accounts;
+  readonly #accounts: QuotaAccounts;
   readonly #limits = new Map<ClientQuotaKey, Map<string, number>>();
 
   constructor(
     readonly clock: Pick<Clock, "nowMs">,
     readonly windows: QuotaWindows,
   ) {
-    this.#accounts = new Accounts(windows);
+    this.#accounts = new QuotaAccounts(windows);
   }
 
   /**

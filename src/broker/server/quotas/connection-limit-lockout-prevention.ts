@@ -3,7 +3,7 @@
  * rules ensure that an operator can always reach a broker again.
  */
 import type { SettingValue } from "../../../controller/metadata/setting-layers.js";
-import type { BrokerSettings } from "../broker-settings-view.js";
+import type { BrokerSettings } from "../broker-settings.js";
 import type { BrokerTextName } from "../../../controller/metadata/broker-settings.js";
 import type { LimitParts } from "./connection-limits.js";
 

@@ -83,7 +83,7 @@ interface Session {
   renewedMs: number;
 }
 
-export class Gate {
+export class AuthenticationGate {
   #attempt: Attempt | null = null;
   #session: Session | null = null;
   readonly #limit: { cancel(): void };
@@ -268,7 +268,7 @@ export class Gate {
     const { clock, counts, serving } = this.parts;
     this.close();
     if (this.#session === null) counts.failed++;
-    else counts.failedAnew++;
+    else counts.failedReauthentications++;
     this.parts.rejected(mechanism, why);
     const leftMs = requestedMs + serving.failureDelayMs - clock.nowMs();
     if (leftMs > 0) await clock.sleep(leftMs);

@@ -1,29 +1,33 @@
 /**
  * The broker-wide SASL state: users, password checks, token keys, metrics and logging. Each connection has its own
- * `Gate`.
+ * `AuthenticationGate`.
  */
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Principal } from "../../../protocol/security/principal.js";
-import { AttemptLog } from "../../../protocol/security/sasl/failure-log-limiter.js";
+import { FailedAttemptLog } from "../../../protocol/security/sasl/failed-attempt-log.js";
 import type { Credentials } from "../../../protocol/security/sasl/http-authorization-header.js";
-import type { Exchange, Step, Verdict } from "../../../protocol/security/sasl/server-mechanism-interface.js";
+import type {
+  Exchange,
+  Step,
+  AuthenticationResult,
+} from "../../../protocol/security/sasl/server-mechanism-interface.js";
 import type { Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
-import { BearerExchange } from "../../../protocol/security/sasl/oauthbearer.js";
+import { BearerExchange } from "../../../protocol/security/sasl/bearer-exchange.js";
 import { PlainExchange } from "../../../protocol/security/sasl/plain.js";
-import { ScramExchange } from "../../../protocol/security/sasl/scram-server.js";
+import { ScramExchange } from "../../../protocol/security/sasl/scram-exchange.js";
 import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
-import { Users, hasPassword } from "../../../protocol/security/sasl/credential-lookup.js";
+import { CredentialLookup, hasPassword } from "../../../protocol/security/sasl/credential-lookup.js";
 import { sameText } from "../../../protocol/security/constant-time-compare.js";
 import { isScram } from "../../../protocol/security/scram.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ConnectionContext } from "../request-context.js";
-import type { StaticSettings } from "../broker-settings-view.js";
+import type { StaticSettings } from "../broker-settings.js";
 import { AuthenticationCounts } from "./authentication-counts.js";
-import { Gate } from "./authentication-gate.js";
+import { AuthenticationGate } from "./authentication-gate.js";
 import { PasswordChecks } from "./password-checks.js";
-import { RecentLogins } from "./successful-login-cache.js";
-import { TokenKeys } from "./oauth-jwks-cache.js";
+import { AuthenticationCache } from "./authentication-cache.js";
+import { JwksCache } from "./jwks-cache.js";
 import { watchAdministrator } from "./watch-administrator.js";
 
 const NONCE_BYTES = 24;
@@ -41,11 +45,11 @@ interface PasswordLogin {
 }
 
 export class Authenticator {
-  #users: Users | null = null;
+  #users: CredentialLookup | null = null;
   #passwords: PasswordChecks | null = null;
-  #recent: RecentLogins | null = null;
-  readonly #log = new AttemptLog();
-  readonly #keys = new Map<SaslServerOptions, TokenKeys>();
+  #recent: AuthenticationCache | null = null;
+  readonly #log = new FailedAttemptLog();
+  readonly #keys = new Map<SaslServerOptions, JwksCache>();
   readonly #watches: { cancel(): void }[] = [];
   /** The counts by listener. */
   readonly counts = new Map<string, AuthenticationCounts>();
@@ -72,7 +76,7 @@ export class Authenticator {
     if (serving.administrator?.reload !== undefined)
       this.#watches.push(watchAdministrator(this.world, listener, serving.administrator));
     if (serving.tokens === null) return;
-    const keys = new TokenKeys(this.world, serving.tokens);
+    const keys = new JwksCache(this.world, serving.tokens);
     this.#keys.set(serving, keys);
     await keys.open();
   }
@@ -85,8 +89,8 @@ export class Authenticator {
     serving: SaslServerOptions,
     client: Client,
     on: { readonly opened: (principal: Principal) => void; readonly drop: () => void; readonly isOpen: () => boolean },
-  ): Gate {
-    return new Gate({
+  ): AuthenticationGate {
+    return new AuthenticationGate({
       clock: this.world.clock,
       protocol: client.protocol,
       serving,
@@ -110,20 +114,20 @@ export class Authenticator {
     client: Pick<Client, "listener" | "remoteHost">,
     credentials: Credentials,
     isWanted: () => boolean,
-  ): Promise<Verdict | null> {
+  ): Promise<AuthenticationResult | null> {
     const { clock } = this.world;
     const dueMs = clock.nowMs() + serving.failureDelayMs;
-    this.#recent ??= new RecentLogins(clock);
-    const verdict = await this.#recent.judge(this.coordination.image, [client.listener, credentials], async () =>
+    this.#recent ??= new AuthenticationCache(clock);
+    const result = await this.#recent.authenticate(this.coordination.image, [client.listener, credentials], async () =>
       "token" in credentials
-        ? ((await this.#keys.get(serving)?.judge(credentials.token)) ?? NO_TOKENS)
+        ? ((await this.#keys.get(serving)?.verify(credentials.token)) ?? NO_TOKENS)
         : this.#checkPassword(serving, { ...credentials, address: client.remoteHost, isWanted }),
     );
-    if (verdict?.ok === true) return verdict;
+    if (result?.ok === true) return result;
     const tried = "token" in credentials ? BEARER : { mechanism: "Basic", user: credentials.user };
-    if (verdict !== null) this.#logFailure(client, { ...tried, reason: verdict.reason }, REQUEST_REJECTED);
+    if (result !== null) this.#logFailure(client, { ...tried, reason: result.reason }, REQUEST_REJECTED);
     if (dueMs > clock.nowMs()) await clock.sleep(dueMs - clock.nowMs());
-    return verdict;
+    return result;
   }
 
   close(): void {
@@ -133,9 +137,12 @@ export class Authenticator {
   }
 
   /** Created lazily for the first client. */
-  get #known(): Users {
+  get #known(): CredentialLookup {
     const { coordination, world } = this;
-    this.#users ??= new Users((name) => coordination.image.config("user", name), world.random.bytes(SECRET_BYTES));
+    this.#users ??= new CredentialLookup(
+      (name) => coordination.image.config("user", name),
+      world.random.bytes(SECRET_BYTES),
+    );
     return this.#users;
   }
 
@@ -167,19 +174,19 @@ export class Authenticator {
     for (let next = step; ;) {
       if (next.do === "check-token") {
         const keys = this.#keys.get(serving);
-        const verdict = await keys?.judge(next.token);
-        next = exchange.judged(verdict ?? { ok: false, reason: "no token signing keys are available" });
+        const result = await keys?.verify(next.token);
+        next = exchange.onVerified(result ?? { ok: false, reason: "no token signing keys are available" });
       } else if (next.do === "check-password") {
         const { user, password } = next;
         const reason = await this.#checkPlainPassword(serving, { address, user, password, isWanted: isOpen });
         if (reason === "crowded") return null;
-        next = exchange.judged(reason === null ? { ok: true, user, untilMs: null } : { ok: false, reason });
+        next = exchange.onVerified(reason === null ? { ok: true, user, untilMs: null } : { ok: false, reason });
       } else return next;
     }
   }
 
   /** Checks the password by the rules of PLAIN, and falls back to the SCRAM credentials. */
-  async #checkPassword(serving: SaslServerOptions, asked: PasswordLogin): Promise<Verdict | null> {
+  async #checkPassword(serving: SaslServerOptions, asked: PasswordLogin): Promise<AuthenticationResult | null> {
     const { mechanisms, administrator } = serving;
     const { address, user, password, isWanted } = asked;
     const right = { ok: true, user, untilMs: null } as const;
@@ -239,7 +246,7 @@ export class Authenticator {
 const WRONG = "wrong user name or password";
 const REQUEST_REJECTED = "HTTP request rejected: authentication failed";
 const BEARER = { mechanism: "Bearer", user: null } as const;
-const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
+const NO_TOKENS: AuthenticationResult = { ok: false, reason: "OAUTHBEARER is not enabled" };
 const CROWDED = "too many pending password checks, or no thread to run them";
 
 // A listener authenticates three kinds of users: users in its JAAS configuration, users stored in the cluster, and the

@@ -6,10 +6,10 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { credentialOf, type ScramMechanism } from "../../../protocol/security/scram.js";
 import { PASSWORD_JOB } from "../../../protocol/security/sasl/password-hashing-job.js";
-import type { KnownCredential } from "../../../protocol/security/sasl/scram-server.js";
+import type { KnownCredential } from "../../../protocol/security/sasl/scram-exchange.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
-import type { OwnWorker, World } from "../../../platform/world/side-effects-interface.js";
+import type { OwnWorker, World } from "../../../platform/world/world.js";
 
 export interface PasswordCheck {
   readonly user: string;

@@ -2,7 +2,7 @@
 import { readHttpResponse } from "../../../protocol/security/sasl/jwks-http-response-parser.js";
 import { addressText } from "../../../platform/world/host-port-format.js";
 import type { TlsClientOptions } from "../../../platform/world/tls-option-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 export class FetchFailed extends Error {
   override readonly name = "FetchFailed";

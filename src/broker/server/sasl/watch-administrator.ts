@@ -1,6 +1,6 @@
 /** Reloads the administrator's password, so that a rotated Kubernetes Secret takes effect without a restart. */
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Administrator } from "../../../protocol/security/sasl/server-options.js";
 
 const POLL_MS = 2_000;

@@ -3,7 +3,7 @@ import type { RegistryResponse } from "../../../protocol/schemas/registry-reques
 import { CallRegistryRequest } from "../../../protocol/wire/internal/schema-registry-tunnel-api.js";
 import { principalTexts } from "../../../protocol/security/principal.js";
 import type { CallAudit, Caller, RegistryAction, Rights } from "../../schemas/registry-interfaces.js";
-import type { AccessCheck } from "../denied-request-audit-log.js";
+import type { AccessCheck } from "../audit-log.js";
 import { CLUSTER, type Authorizer, type Operation, type Requester } from "../authorizer.js";
 import type { AuditTrail, Change } from "../audit/audit-trail.js";
 

@@ -14,7 +14,7 @@ import type { Coordination } from "../../../controller/coordination/broker-facin
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { PushTelemetryRequest } from "../../../protocol/wire/messages/72-push-telemetry.js";
 import { CodecError, codecName, decompress } from "../../../protocol/records/compression-codecs.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decodeMetrics, type Pushed, type PushedMetric } from "./otlp.js";
 import { limitsFor, PushedSeries } from "./pushed-series.js";

@@ -13,7 +13,7 @@ export interface Client {
   readonly host: string;
 }
 
-export interface Place {
+export interface TracedPartition {
   readonly topic: string;
   readonly partition: number;
 }
@@ -24,7 +24,7 @@ export interface Moment {
   readonly busyMs: number;
 }
 
-const NOWHERE: Place = { topic: "", partition: -1 };
+const NOWHERE: TracedPartition = { topic: "", partition: -1 };
 
 export class RequestTrace {
   readonly marks: { -readonly [mark in keyof Marks]: Marks[mark] };
@@ -36,7 +36,7 @@ export class RequestTrace {
   ownMs = 0;
   /** The start of the measured interval: the request's arrival, or the end of a fetch's wait. */
   since: Moment;
-  #read = { place: NOWHERE, partitions: 0 };
+  #read = { partition: NOWHERE, partitions: 0 };
 
   constructor(
     readonly clock: Pick<Clock, "nowMs">,
@@ -88,7 +88,7 @@ export class RequestTrace {
     const one = requested[largestIndex];
     if (one === undefined) return;
     const topic = one.topicId === NO_UUID ? one.topic : (image.topicById(one.topicId)?.name ?? "");
-    this.#read.place = { topic, partition: one.partition };
+    this.#read.partition = { topic, partition: one.partition };
   }
 
   /** The response is ready. Its `release` ends the trace. */
@@ -113,10 +113,10 @@ export class RequestTrace {
   }
 
   /** The slowest partition of a produce, or the one with most records of a fetch, and the number of partitions. */
-  get where(): { readonly place: Place; readonly partitions: number; readonly follower: number } {
+  get where(): { readonly partition: TracedPartition; readonly partitions: number; readonly follower: number } {
     const last = slowest(this.append.partitions);
     if (last === null) return { ...this.#read, follower: -1 };
-    return { place: last, partitions: this.append.partitions.length, follower: last.follower ?? -1 };
+    return { partition: last, partitions: this.append.partitions.length, follower: last.follower ?? -1 };
   }
 
   stages(nowMs: number): Stages {

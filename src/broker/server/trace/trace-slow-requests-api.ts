@@ -9,7 +9,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
 import { handler } from "../api-handler-wrapper.js";
 import type { RequestContext } from "../request-context.js";
-import { Recorder } from "./slowest-request-recorder.js";
+import { SlowRequestRecorder } from "./slow-request-recorder.js";
 
 const FOR_MAX_MS = 600_000;
 /** Garbage collections are reported a little late. */
@@ -22,7 +22,7 @@ export const traceSlow = handler("TraceSlow", async (services, { forMs, overMs }
     return errorResponse(`a trace can run for at most ${FOR_MAX_MS / 1_000} s, and its threshold must not be negative`);
   if (tracing.recorder !== null) return errorResponse("another trace is running on this node: retry after it finishes");
   if (forMs === 0) return { body: {} };
-  const recorder = new Recorder(world, overMs);
+  const recorder = new SlowRequestRecorder(world, overMs);
   tracing.recorder = recorder;
   await timeOrEnd(world.clock, forMs, context);
   tracing.recorder = null;

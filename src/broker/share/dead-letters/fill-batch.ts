@@ -7,7 +7,7 @@ import type { ReplicaManager } from "../../replication/replica-manager.js";
 import type { FetchOptions } from "../../replication/request-types.js";
 import type { SharePartitionKey } from "../persister.js";
 import type { DeadRecords } from "./dead-letters.js";
-import type { LetterBatch, Source } from "./record-builder.js";
+import type { DeadLetterBatch, Source } from "./dead-letter-batch.js";
 
 /** The size limit of one read. The first batch is always read completely. */
 const READ_BYTES = 128 * 1024;
@@ -50,7 +50,7 @@ export async function fillBatch(
   replicas: SourceReplicas,
   key: SharePartitionKey,
   ranges: readonly DeadRecords[],
-  batch: LetterBatch,
+  batch: DeadLetterBatch,
   slice?: Slice,
 ): Promise<Progress | string> {
   let window: Window | null = null;

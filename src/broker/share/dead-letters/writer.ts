@@ -7,14 +7,14 @@ import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { Signal } from "../../../platform/world/condition-variable.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import { keyText } from "../state/share-state.js";
 import type { DeadLetters, DeadRecords, SendOutcome } from "./dead-letters.js";
 import { destinationOf, OPT_IN, type Destination, type LetterPartition, type LetterSettings } from "./destination.js";
 import { fillBatch, type SourceReplicas } from "./fill-batch.js";
-import { LetterBatch } from "./record-builder.js";
+import { DeadLetterBatch } from "./dead-letter-batch.js";
 import { LetterMetrics } from "./letter-metrics.js";
 import { LetterQueue } from "./letter-queue.js";
 
@@ -43,7 +43,7 @@ export interface WriterParts {
   readonly producer: LetterProducer;
 }
 
-interface Lane {
+interface LetterDestination {
   readonly key: SharePartitionKey;
   readonly queue: LetterQueue;
   /**
@@ -55,7 +55,7 @@ interface Lane {
 }
 
 export class DeadLetterWriter implements DeadLetters {
-  readonly #lanes = new Map<string, Lane>();
+  readonly #destinations = new Map<string, LetterDestination>();
   readonly #creating = new Map<string, Promise<string>>();
   readonly #imageChanged: Signal;
   readonly #metrics: LetterMetrics;
@@ -70,7 +70,7 @@ export class DeadLetterWriter implements DeadLetters {
     this.#metrics = new LetterMetrics(world.meter, {
       isEnabled: (groupId) => this.isEnabled(groupId),
       waiting: () =>
-        [...this.#lanes.values()].map(({ key, queue }) => ({
+        [...this.#destinations.values()].map(({ key, queue }) => ({
           groupId: key.groupId,
           records: queue.records,
           isBlocked: this.obstacle(key) !== null,
@@ -87,17 +87,17 @@ export class DeadLetterWriter implements DeadLetters {
   send(key: SharePartitionKey, ranges: readonly DeadRecords[], isWanted: () => boolean): Promise<SendOutcome> {
     return new Promise((resolve) => {
       const name = keyText(key);
-      const known = this.#lanes.get(name);
-      const lane = known ?? { key, queue: new LetterQueue(), maxLetters: Infinity, failure: null };
-      lane.queue.add({ ranges, isWanted, resolve });
+      const known = this.#destinations.get(name);
+      const destination = known ?? { key, queue: new LetterQueue(), maxLetters: Infinity, failure: null };
+      destination.queue.add({ ranges, isWanted, resolve });
       if (known !== undefined) return;
-      this.#lanes.set(name, lane);
-      this.world.own(this.#run(name, lane), "writing dead letters");
+      this.#destinations.set(name, destination);
+      this.world.own(this.#run(name, destination), "writing dead letters");
     });
   }
 
   obstacle(key: SharePartitionKey): string | null {
-    const failure = this.#lanes.get(keyText(key))?.failure ?? null;
+    const failure = this.#destinations.get(keyText(key))?.failure ?? null;
     return failure === null || failure.logged === null ? null : failure.why;
   }
 
@@ -106,55 +106,55 @@ export class DeadLetterWriter implements DeadLetters {
     this.#imageChanged.notify();
   }
 
-  async #run(name: string, lane: Lane): Promise<void> {
+  async #run(name: string, destination: LetterDestination): Promise<void> {
     const { coordination } = this.parts;
-    while (!this.#closed && !lane.queue.isEmpty) {
+    while (!this.#closed && !destination.queue.isEmpty) {
       const { image } = coordination;
-      const why = await this.#writing.run(() => this.#attempt(lane));
-      const pauseMs = this.#note(lane, why);
+      const why = await this.#writing.run(() => this.#attempt(destination));
+      const pauseMs = this.#note(destination, why);
       if (why !== null && coordination.image === image && !this.#closed) await this.#imageChanged.wait(pauseMs);
     }
-    this.#lanes.delete(name);
-    lane.queue.end("abandoned");
+    this.#destinations.delete(name);
+    destination.queue.end("abandoned");
   }
 
   /** @returns why the attempt failed, or null if it made progress */
-  async #attempt(lane: Lane): Promise<string | null> {
-    lane.queue.dropUnwanted();
-    if (this.#closed || lane.queue.isEmpty) {
-      lane.failure = null; // If the failure persists, the next leader reports it.
+  async #attempt(target: LetterDestination): Promise<string | null> {
+    target.queue.dropUnwanted();
+    if (this.#closed || target.queue.isEmpty) {
+      target.failure = null; // If the failure persists, the next leader reports it.
       return null;
     }
-    const destination = destinationOf(this.parts.coordination.image, this.parts.settings, lane.key);
+    const destination = destinationOf(this.parts.coordination.image, this.parts.settings, target.key);
     switch (destination.kind) {
       case "none":
-        lane.queue.end("disabled");
+        target.queue.end("disabled");
         return null;
       case "blocked":
         return destination.why;
       case "create":
         return await this.#create(destination.topic);
       case "write":
-        return await this.#write(lane, destination);
+        return await this.#write(target, destination);
     }
   }
 
-  async #write(lane: Lane, to: Destination & { readonly kind: "write" }): Promise<string | null> {
+  async #write(destination: LetterDestination, to: Destination & { readonly kind: "write" }): Promise<string | null> {
     const { coordination, replicas, producer } = this.parts;
-    const { groupId, topicId, partition } = lane.key;
+    const { groupId, topicId, partition } = destination.key;
     const topic = coordination.image.topicById(topicId)?.name;
     if (topic === undefined) return "the source topic has been deleted";
     const rules = {
       copies: to.copies,
       maxBytes: to.maxBytes,
-      maxLetters: lane.maxLetters,
+      maxLetters: destination.maxLetters,
       wallMs: this.world.clock.wallMs(),
     };
-    const batch = new LetterBatch({ groupId, topic, partition }, rules);
+    const batch = new DeadLetterBatch({ groupId, topic, partition }, rules);
     const progress = await fillBatch(
       replicas,
-      lane.key,
-      lane.queue.ranges,
+      destination.key,
+      destination.queue.ranges,
       batch,
       this.world.slices.task("dead letters"),
     );
@@ -162,10 +162,10 @@ export class DeadLetterWriter implements DeadLetters {
     if (batch.count > 0) {
       const { error, message } = await producer.produce(to, batch.build());
       this.#metrics.produced(groupId, error === "NONE" ? batch : null);
-      lane.maxLetters = TOO_LARGE.has(error) ? batch.count / 2 : Infinity;
+      destination.maxLetters = TOO_LARGE.has(error) ? batch.count / 2 : Infinity;
       if (error !== "NONE") return `${to.topic}-${to.partition} rejected the dead letters: ${message ?? error}`;
     }
-    lane.queue.written(progress);
+    destination.queue.written(progress);
     return null;
   }
 
@@ -189,17 +189,17 @@ export class DeadLetterWriter implements DeadLetters {
   }
 
   /** Logs each persistent failure once, and logs the recovery. @returns the backoff before the next attempt */
-  #note(lane: Lane, why: string | null): number {
+  #note(destination: LetterDestination, why: string | null): number {
     const { clock, logger } = this.world;
-    const { groupId: group, topicId, partition } = lane.key;
+    const { groupId: group, topicId, partition } = destination.key;
     const where = { group, topic: this.parts.coordination.image.topicById(topicId)?.name, partition };
     if (why === null) {
-      if (lane.failure?.logged != null)
+      if (destination.failure?.logged != null)
         logger.info({ event: "dead-letters-resumed", ...where }, "dead letters are no longer blocked");
-      lane.failure = null;
+      destination.failure = null;
       return 0;
     }
-    const failure = (lane.failure ??= { sinceMs: clock.nowMs(), why, logged: null });
+    const failure = (destination.failure ??= { sinceMs: clock.nowMs(), why, logged: null });
     const forMs = clock.nowMs() - failure.sinceMs;
     failure.why = why;
     if (forMs >= BLOCKED_AFTER_MS && failure.logged !== why) {

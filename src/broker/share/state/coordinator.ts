@@ -13,18 +13,18 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { coordinatorPartition } from "../../../protocol/wire/partitioning-hashes.js";
 import { coordinatorUnknown, findCoordinator, type CoordinatorLocation } from "../../shards/find-coordinator.js";
 import { InternalTopicCreation } from "../../shards/internal-topic-creation.js";
-import { CLIENT_ERRORS } from "../../shards/replies-awaiting-commit.js";
+import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/coordinator-runtime.js";
 import { samples, type Meter } from "../../../platform/world/metrics-interface.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { SHARE_COORDINATOR_FULL } from "../../../platform/base/stable-error-message-phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decide, type StateRequest } from "./state-transitions.js";
-import { ShareProgress } from "./completed-record-history.js";
+import { ShareProgress } from "./share-progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
-import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-topic-partition-coordinator.js";
+import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-shard.js";
 
 /** Leaves space for the batch header below the default `max.message.bytes`. */
 const BATCH_MAX_BYTES = 1_000_000;
@@ -105,8 +105,8 @@ export class ShareCoordinator {
    * topic.
    */
   find(key: SharePartitionKey, listener: string): CoordinatorLocation {
-    const place = findCoordinator(this.#coordination.image, SHARE_STATE_TOPIC, keyText(key), listener);
-    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#createTopic());
+    const coordinator = findCoordinator(this.#coordination.image, SHARE_STATE_TOPIC, keyText(key), listener);
+    return coordinator ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#createTopic());
   }
 
   /** Returns the coordinator's node id, or the reason why there is no coordinator. */

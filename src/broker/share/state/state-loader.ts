@@ -4,8 +4,8 @@
  * one step.
  */
 import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/version-prefix.js";
-import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
-import type { StoredRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import { ProtocolError } from "../../../protocol/wire/message.js";
+import type { StoredRecord } from "../../shards/coordinator-shard.js";
 import type { SharePartitionKey } from "../persister.js";
 import { applyUpdate, type StoredState } from "./share-state.js";
 import { mergeBatches } from "./merge-state-batches.js";

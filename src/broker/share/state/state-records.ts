@@ -16,8 +16,8 @@ import {
   ShareUpdateKey,
   ShareUpdateValue,
 } from "../../../protocol/wire/internal/share-state-records.js";
-import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
-import type { CoordinatorRecord } from "../../shards/coordinator-state-machine-interfaces.js";
+import { ProtocolError } from "../../../protocol/wire/message.js";
+import type { CoordinatorRecord } from "../../shards/coordinator-shard.js";
 import type { SharePartitionKey, StateBatch } from "../persister.js";
 import type { Change } from "./state-transitions.js";
 import type { StateUpdate, StoredState } from "./share-state.js";

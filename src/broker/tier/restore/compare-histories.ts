@@ -2,7 +2,7 @@
 import { EMPTY_ROW, hasRecords, pendingFrom, type TierRow } from "../../../controller/metadata/tier-table.js";
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { concatBytes } from "../../../platform/base/bytes.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { divergesFrom } from "../../replication/leader/align-with-tier.js";
 import { isCorruption, readIntact } from "../../replication/leader/corrupt-batch-read-handling.js";
 import type { ReplicaManagerParts } from "../../replication/replica-manager-dependencies.js";

@@ -1,7 +1,7 @@
 /** Prepares a manifest from another history of the metadata for use by this cluster. */
 import { hasRecords, type TierRow } from "../../../controller/metadata/tier-table.js";
 import { decodeSnapshot, encodeBatches, encodeSnapshot } from "../../log/producers/producer-snapshot.js";
-import { Producers } from "../../log/producers/producer-state.js";
+import { ProducerStateManager } from "../../log/producers/producer-state-manager.js";
 import { encodeResumePoint, withoutProducers } from "../../log/resume-point.js";
 import { type Manifest, newId } from "../object-formats.js";
 import type { RemoteLog } from "../remote-log.js";
@@ -17,7 +17,7 @@ export async function restoredState(remote: RemoteLog, row: TierRow) {
     (await unlessLost(remote.resumePoint(row))) ??
     withoutProducers(row.end, row.lastEpoch < 0 ? [] : [{ epoch: row.lastEpoch, start: row.end - 1 }]);
   const producers = decodeSnapshot(stored.snapshot, remote.bucket.world.clock.wallMs());
-  const open = new Producers();
+  const open = new ProducerStateManager();
   for (const id of producers?.transactions.producerIds ?? []) {
     const producer = producers?.get(id);
     if (producer !== undefined) open.restore(id, { ...producer, epoch: 0, coordinatorEpoch: 0, batches: [] });

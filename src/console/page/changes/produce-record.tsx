@@ -21,18 +21,18 @@ function Dialog(props: { topic: string; like?: ShownRecord; onDone?: () => void;
   const [first] = useState(() => (like === undefined ? NEW_RECORD : recordFields(like)));
   const [json] = useState(() => ({ key: like && jsonField(like, "key"), value: like && jsonField(like, "value") }));
   const [parts, setParts] = useState({ ...first, key: json.key ?? first.key, value: json.value ?? first.value });
-  const [place, control] = useForm({ topic, partition: `${like?.partition ?? ""}` });
+  const [location, control] = useForm({ topic, partition: `${like?.partition ?? ""}` });
   const source = like === undefined ? null : { topic, partition: like.partition, offset: like.offset };
   const part = (name: "key" | "value") => ({
     bytes: parts[name],
     originals: [first[name], json[name] ?? []].flat(),
-    defaultSchema: json[name] ? "as in the record" : `${place.topic}-${name}`,
+    defaultSchema: json[name] ? "as in the record" : `${location.topic}-${name}`,
     onChange: (bytes: TypedBytes) => setParts((before) => ({ ...before, [name]: bytes })),
   });
   return (
     <Change
       name="produce-record"
-      form={{ ...place, ...parts, source }}
+      form={{ ...location, ...parts, source }}
       title={like === undefined ? `Produce a record to ${topic}` : `Produce the record at offset ${like.offset} again`}
       action="Produce"
       onDone={onDone}

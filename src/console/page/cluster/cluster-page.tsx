@@ -5,7 +5,7 @@ import type { Overview, Trouble } from "../../../protocol/reports/cluster-overvi
 import { Why } from "../groups/group-table.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
-import { Card, Loaded, Page, Sign, Time, Verdict } from "../kit/components.js";
+import { Card, Loaded, Page, Sign, Time, HealthSummary } from "../kit/components.js";
 import { href, useParam } from "../kit/route.js";
 import { Table } from "../kit/table.js";
 import { useView } from "../kit/use-polled-data.js";
@@ -52,7 +52,7 @@ function Health({ verdict, troubles, partitions, coordination, nodes, topics }: 
   const hasNoLeader = nodes.length === 0 || (coordination.kind !== "unknown" && coordination.leader === null);
   const isGrave = partitions.offline + partitions.impaired > 0 || hasNoLeader;
   return (
-    <Verdict tone={verdict.healthy ? "good" : isGrave ? "bad" : "warn"} sentence={capitalized(verdict.sentence)}>
+    <HealthSummary tone={verdict.healthy ? "good" : isGrave ? "bad" : "warn"} sentence={capitalized(verdict.sentence)}>
       {troubles.length > 0 && (
         <ul>
           {troubles.map((trouble) => (
@@ -64,7 +64,7 @@ function Health({ verdict, troubles, partitions, coordination, nodes, topics }: 
         <Advice text={note} />
       ))}
       {verdict.healthy && topics === 0 && <Advice text={'create a topic with "kontiki topics create orders"'} />}
-    </Verdict>
+    </HealthSummary>
   );
 }
 

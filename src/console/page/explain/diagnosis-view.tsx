@@ -1,7 +1,7 @@
 /** Renders the same diagnosis as `kontiki explain`: cause, evidence, remedies and event history. */
 import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/diagnosis-types.js";
 import { ago } from "../kit/format.js";
-import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/components.js";
+import { Card, Command, Empty, Time, type Tone, HealthSummary } from "../kit/components.js";
 import { marked } from "../kit/escaped-text.js";
 import { capitalized, Gaps } from "../kit/links-and-labels.js";
 
@@ -29,7 +29,7 @@ export function Explained(explanation: Explanation) {
 function FindingBox(finding: Finding) {
   const { summary, evidence, remedies } = finding;
   return (
-    <Verdict tone={toneOf(finding)} sentence={summary}>
+    <HealthSummary tone={toneOf(finding)} sentence={summary}>
       {evidence.length > 0 && (
         <ul>
           {evidence.map((line) => (
@@ -48,7 +48,7 @@ function FindingBox(finding: Finding) {
           ))}
         </div>
       )}
-    </Verdict>
+    </HealthSummary>
   );
 }
 

@@ -9,7 +9,7 @@ import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/diagnosis-view.j
 import { Chart, SpanSwitch } from "../kit/chart.js";
 import { brief, count, plural } from "../kit/format.js";
 import { useList } from "../kit/list-filter-controls.js";
-import { Card, Loaded, Page, Tabs, Verdict } from "../kit/components.js";
+import { Card, Loaded, Page, Tabs, HealthSummary } from "../kit/components.js";
 import { groupHref, href, useParam } from "../kit/route.js";
 import { useView } from "../kit/use-polled-data.js";
 import { Gaps, groupName } from "../kit/links-and-labels.js";
@@ -53,13 +53,13 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
     >
       <Tabs label="Group" tabs={tabs} shown={shown} hrefOf={(one) => groupHref(name, one)} />
       {shown === undefined && why.data !== undefined && (
-        <Verdict tone={toneOf(why.data)} sentence={why.data.summary}>
+        <HealthSummary tone={toneOf(why.data)} sentence={why.data.summary}>
           {why.data.cause !== "healthy" && (
             <p>
               <a href={groupHref(name, "why")}>See why, and what to do</a>
             </p>
           )}
-        </Verdict>
+        </HealthSummary>
       )}
       {shown === "why" && <Loaded view={why}>{(data) => <Explained {...data} />}</Loaded>}
       {shown === "rebalances" && <Loaded view={history}>{(data) => <RebalanceList of={data.rebalances} />}</Loaded>}

@@ -199,7 +199,15 @@ export function Tabs<Name extends string | undefined>(props: {
 }
 
 /** A one-sentence status banner. Screen readers announce it when its words change, but not when only numbers change. */
-export function Verdict({ tone, sentence, children }: { tone: Tone; sentence: string; children?: ComponentChildren }) {
+export function HealthSummary({
+  tone,
+  sentence,
+  children,
+}: {
+  tone: Tone;
+  sentence: string;
+  children?: ComponentChildren;
+}) {
   const words = sentence.replaceAll(/[\d,.]/g, "");
   const isFirst = useRef(true);
   const [news, setNews] = useState("");

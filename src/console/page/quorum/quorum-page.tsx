@@ -1,6 +1,6 @@
 /** The page that shows the live cluster's Raft quorum or ZooKeeper ensemble. */
 import { useMemo, useRef } from "preact/hooks";
-import { closeUp, electionsIn, withLook } from "../../drawings/role-history.js";
+import { closeUp, electionsIn, withLatestView } from "../../drawings/role-history.js";
 import { timeLine } from "../../drawings/node-role-timeline.js";
 import type { Moment, QuorumView } from "../../../protocol/reports/quorum-view-types.js";
 import { dateTime } from "../kit/format.js";
@@ -31,11 +31,11 @@ export function QuorumPage() {
       }
     >
       <Loaded view={view}>
-        {(look) =>
-          look.moment === null ? (
-            <Empty title="Nothing to draw">{look.notes.join(" ")}</Empty>
+        {(view) =>
+          view.moment === null ? (
+            <Empty title="Nothing to draw">{view.notes.join(" ")}</Empty>
           ) : (
-            <Live look={look} moment={look.moment} />
+            <Live view={view} moment={view.moment} />
           )
         }
       </Loaded>
@@ -43,9 +43,9 @@ export function QuorumPage() {
   );
 }
 
-function Live({ look, moment }: { look: QuorumView; moment: Moment }) {
+function Live({ view, moment }: { view: QuorumView; moment: Moment }) {
   const seen = useRef<QuorumView | null>(null);
-  const { lanes, atMs } = useMemo(() => (seen.current = withLook(seen.current, look)), [look]);
+  const { lanes, atMs } = useMemo(() => (seen.current = withLatestView(seen.current, view)), [view]);
   const [chosen, choose] = useParam("minutes");
   const minutes = PERIODS.find(([, one]) => String(one) === chosen)?.[1] ?? 1;
   const { kind } = moment;
@@ -53,7 +53,7 @@ function Live({ look, moment }: { look: QuorumView; moment: Moment }) {
   const election = electionsIn(lanes).at(-1);
   return (
     <div class="stack">
-      {look.notes.map((note) => (
+      {view.notes.map((note) => (
         <Notice key={note}>{note}</Notice>
       ))}
       <div class={`moment ${kind}`}>

@@ -13,10 +13,10 @@ const FRAME_MAX_MS = 200;
 export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[], speed: Speed) {
   const [atMs, setAtMs] = useState(fromMs);
   const [isPlaying, setPlaying] = useState(false);
-  const place = useRef({ atMs, restMs: 0 });
+  const playhead = useRef({ atMs, restMs: 0 });
   const move = (toMs: number, restMs = 0) => {
-    place.current = { atMs: Math.max(fromMs, Math.min(untilMs, toMs)), restMs };
-    setAtMs(place.current.atMs);
+    playhead.current = { atMs: Math.max(fromMs, Math.min(untilMs, toMs)), restMs };
+    setAtMs(playhead.current.atMs);
   };
 
   useLayoutEffect(() => {
@@ -27,8 +27,8 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
       const passedMs = Math.min(FRAME_MAX_MS, nowMs - lastMs);
       lastMs = nowMs;
       frame = requestAnimationFrame(tick);
-      const { atMs: wasMs, restMs } = place.current;
-      if (speed === "guided" && restMs > 0) return void (place.current.restMs -= passedMs);
+      const { atMs: wasMs, restMs } = playhead.current;
+      if (speed === "guided" && restMs > 0) return void (playhead.current.restMs -= passedMs);
       if (wasMs >= untilMs) return setPlaying(false);
       const toMs = wasMs + passedMs * (speed === "guided" ? 1 : speed);
       const next = speed === "guided" ? steps.find((one) => one.atMs > wasMs) : undefined;
@@ -43,7 +43,7 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
     atMs,
     isPlaying,
     toggle() {
-      if (!isPlaying && place.current.atMs >= untilMs) move(fromMs);
+      if (!isPlaying && playhead.current.atMs >= untilMs) move(fromMs);
       setPlaying(!isPlaying);
     },
     seek(toMs: number) {
@@ -52,7 +52,7 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
     },
     /** Seeks to the next of `times` in the given direction, or to the start or end if there is none. */
     jump(times: readonly number[], direction: 1 | -1) {
-      const nowMs = place.current.atMs;
+      const nowMs = playhead.current.atMs;
       setPlaying(false);
       move(
         direction > 0 ? (times.find((ms) => ms > nowMs) ?? untilMs) : (times.findLast((ms) => ms < nowMs) ?? fromMs),

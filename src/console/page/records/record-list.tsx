@@ -154,7 +154,7 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
     <div class="record-details stack">
       <Facts
         of={[
-          ["Place", <a href={link}>{`partition ${partition}, offset ${offset}`}</a>],
+          ["Position", <a href={link}>{`partition ${partition}, offset ${offset}`}</a>],
           [record.isAppendTime ? "Timestamp, by the broker" : "Timestamp, by the producer", record.timestamp],
           ["Compression", record.codec],
           ...(record.isTransactional ? [["Written", "in a transaction"] as const] : []),

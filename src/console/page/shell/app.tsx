@@ -89,15 +89,15 @@ function useReload(version: string | undefined): void {
 }
 
 /** Moves the focus to the top after a route change, like a page load, unless the user is typing or switching tabs. */
-function useFocus(place: string | null): void {
-  const before = useRef(place);
+function useFocus(route: string | null): void {
+  const before = useRef(route);
   useLayoutEffect(() => {
     const isFirst = before.current === null;
-    before.current = place;
+    before.current = route;
     if (isFirst || document.activeElement?.closest(".tabs, .find, .login")) return;
     document.querySelector<HTMLElement>("main h1")?.focus();
     scrollTo(0, 0);
-  }, [place]);
+  }, [route]);
 }
 
 /** An error boundary, which keeps navigation working if a view throws. */

@@ -6,7 +6,7 @@ import {
   recordsStep,
   StepTurns,
   wholeRecord,
-} from "../../../tools/console-views/record-browser.js";
+} from "../../../tools/console-views/records-step.js";
 import { CodecCache } from "../../../tools/schemas/codec-cache.js";
 import type { RecordsQuery } from "../../../protocol/reports/record-view-types.js";
 import { type Body, required, text, texts } from "../json-body-fields.js";

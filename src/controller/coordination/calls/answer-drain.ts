@@ -1,8 +1,8 @@
 /** A broker's side of a planned leader change (lifecycle/planned-changes.ts). */
 import type { DrainRequest } from "../broker-controller-messages.js";
 import type { Coordination, LeaderMove } from "../broker-facing-interface.js";
-import type { AdminCaller } from "./admin-command-forwarder.js";
-import type { CallStream } from "./request-multiplexer.js";
+import type { AdminForwarder } from "./admin-forwarder.js";
+import type { RequestMultiplexer } from "./request-multiplexer.js";
 
 const DECISION_MS = 15_000;
 const CONFIRM_MS = 5_000;
@@ -12,9 +12,9 @@ const METADATA_MS = 60_000;
 /** Holds acks=1 requests until the broker's metadata shows whether the leaders have moved. */
 export function answerDrain(
   { token, moves, withinMs }: DrainRequest,
-  call: CallStream,
+  call: RequestMultiplexer,
   coordination: Pick<Coordination, "drainer" | "confirmLease">,
-  metadata: Pick<AdminCaller, "caughtUp">,
+  metadata: Pick<AdminForwarder, "caughtUp">,
 ): Promise<void> {
   const decided = async (lagging: readonly LeaderMove[]) => {
     const response = await call.ask({ kind: "drained", token, lagging }, DECISION_MS);

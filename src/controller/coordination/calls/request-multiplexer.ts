@@ -3,17 +3,17 @@
  * or when the stream ends.
  */
 import type { RpcEnd, RpcStream } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { BrokerRequest, ControllerResponse, DrainRequest, Push } from "../broker-controller-messages.js";
 import { decodeCall, encodeCall, WireError } from "./envelope.js";
-import { PacedStream } from "./flow-controlled-stream.js";
+import { PacedStream } from "./paced-stream.js";
 
 const OPEN_MAX = 10_000;
 
 /** What a timeout measures: the whole call, the time without progress of a large message, or without any message. */
 export type TimeoutKind = "total" | "stall" | "silence";
 
-export class CallStream {
+export class RequestMultiplexer {
   readonly stream: PacedStream;
   readonly openedMs: number;
   onDrainRequest: (request: DrainRequest) => void = () => undefined;

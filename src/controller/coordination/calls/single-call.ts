@@ -3,7 +3,7 @@
  * build that does not support the method closes the stream.
  */
 import type { RpcAddress, RpcEnd } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { decodeCall, encodeCall, WireError } from "./envelope.js";
 
 interface Call {

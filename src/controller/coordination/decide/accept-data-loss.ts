@@ -26,8 +26,8 @@ import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/force-part
 import type { AdminReply, CommandOf } from "../admin-command-types.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed } from "./partition-change.js";
-import { Racks } from "../../../platform/base/rack-spread.js";
-import { place } from "./placement.js";
+import { RackSpread } from "../../../platform/base/rack-spread.js";
+import { placeReplicas } from "./placement.js";
 import { withMarks } from "./unchecked-replicas.js";
 
 /** The availability of a replica. A broker that is "down" may return, while "gone" means unregistered. */
@@ -130,8 +130,8 @@ function replicasAfter(
   const count = Math.max(replicationFactor(p), survivors.length);
   const missing = Math.min(count - survivors.length, others.length);
   const wanted = { partitions: 1, replicas: others.length, firstPartition: p.index };
-  const order = missing === 0 ? [] : (place(others, wanted, below)[0] ?? []);
-  const racks = new Racks(image.brokers());
+  const order = missing === 0 ? [] : (placeReplicas(others, wanted, below)[0] ?? []);
+  const racks = new RackSpread(image.brokers());
   const able = [...survivors];
   for (let i = 0; i < missing; i++) able.push(...racks.bestFor(able, order).slice(0, 1));
   const leader = able[0] ?? null;

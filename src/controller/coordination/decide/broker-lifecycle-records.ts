@@ -15,7 +15,7 @@ import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Rejection, AdminReply, AdminResult } from "../admin-command-types.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
-import { DirectoryChange } from "./missing-log-directories.js";
+import { DirectoryChange } from "./directory-change.js";
 import {
   changeBlock,
   changed,

@@ -94,8 +94,8 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
     const missing = others.filter((id) => endsOf([id]).length === 0 || !canLead(id));
     if (missing.length > 0 && !isDue) return { is: "waiting" };
     const chosen = winners.length > 0 ? winners : longest;
-    const verdict = elect(chosen, chosen, missing.length > 0);
-    return verdict.is === "elected" ? { ...verdict, missing } : verdict;
+    const decision = elect(chosen, chosen, missing.length > 0);
+    return decision.is === "elected" ? { ...decision, missing } : decision;
   }
   if (!isDue) return { is: "waiting" };
   const isAvailable = ({ id }: ReplicaEnd) => canLead(id);

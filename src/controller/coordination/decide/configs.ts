@@ -46,7 +46,7 @@ const TAKES_LETTERS = "errors.deadletterqueue.group.enable";
 const PLAIN_STORED = "kontiki.plain.stored.users";
 
 type Change = { readonly name: string; readonly value: string | null };
-type Verdict =
+type ConfigDecision =
   | { readonly ok: true; readonly changes: readonly Change[] }
   | { readonly ok: false; readonly error: ErrorName; readonly message: string };
 
@@ -65,12 +65,12 @@ export function decideConfigs(
   let now = image; // one request may change both a topic and the defaults that it inherits
   const results = resources.map((resource): AdminResult => {
     const { type, name } = resource;
-    const verdict =
+    const decision =
       times.get(keyOf(resource)) === 1
         ? decideOne(image, resource, context)
         : reject("Each resource must appear at most once.");
-    if (!verdict.ok) return { error: verdict.error, message: verdict.message, name };
-    const changes = type === "broker" && name === "" ? keptFromTheFirst(verdict.changes, context) : verdict.changes;
+    if (!decision.ok) return { error: decision.error, message: decision.message, name };
+    const changes = type === "broker" && name === "" ? keptFromTheFirst(decision.changes, context) : decision.changes;
     const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
     const next = replayed(now, made);
     const conflict = conflictIn(next, resource, changes, context);
@@ -91,7 +91,7 @@ function decideOne(
   image: ClusterImage,
   resource: ConfigAlteration | ConfigReplacement,
   context: DecideContext,
-): Verdict {
+): ConfigDecision {
   const rejection = checkResource(image, resource.type, resource.name);
   if (rejection !== null) return rejection;
   return "operations" in resource ? alterations(image, resource, context) : replacement(image, resource, context);
@@ -228,7 +228,7 @@ function brokerConflict(
     : null;
 }
 
-function checkResource(image: ClusterImage, type: ConfigType, name: string): Verdict | null {
+function checkResource(image: ClusterImage, type: ConfigType, name: string): ConfigDecision | null {
   if (type === "topic" && image.topic(name) === null)
     return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} does not exist` };
   if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return reject(`${name} is not a valid broker id`);
@@ -237,7 +237,7 @@ function checkResource(image: ClusterImage, type: ConfigType, name: string): Ver
   return null;
 }
 
-function alterations(image: ClusterImage, resource: ConfigAlteration, context: DecideContext): Verdict {
+function alterations(image: ClusterImage, resource: ConfigAlteration, context: DecideContext): ConfigDecision {
   const changes: Change[] = [];
   const names = resource.operations.map((one) => one.name);
   if (new Set(names).size !== names.length) return reject("Each setting must appear at most once.");
@@ -264,7 +264,7 @@ function alterations(image: ClusterImage, resource: ConfigAlteration, context: D
   return { ok: true, changes };
 }
 
-function replacement(image: ClusterImage, resource: ConfigReplacement, context: DecideContext): Verdict {
+function replacement(image: ClusterImage, resource: ConfigReplacement, context: DecideContext): ConfigDecision {
   const given = new Map(resource.configs.map((config) => [config.name, config.value]));
   for (const [name, value] of given) {
     const wrong = value === null ? invalid(name, "a value is missing") : wrongChange(resource, name, value, context);
@@ -279,11 +279,11 @@ function replacement(image: ClusterImage, resource: ConfigReplacement, context: 
   };
 }
 
-function reject(message: string): Verdict {
+function reject(message: string): ConfigDecision {
   return { ok: false, error: "INVALID_REQUEST", message };
 }
 
-function invalid(name: string, message: string): Verdict {
+function invalid(name: string, message: string): ConfigDecision {
   return { ok: false, error: "INVALID_CONFIG", message: `${name}: ${message}` };
 }
 
@@ -322,8 +322,8 @@ function wrongChange(
   name: string,
   value: string | null,
   context: DecideContext,
-): Verdict | null {
-  const said = (wrong: string | null): Verdict | null => (wrong === null ? null : invalid(name, wrong));
+): ConfigDecision | null {
+  const said = (wrong: string | null): ConfigDecision | null => (wrong === null ? null : invalid(name, wrong));
   if (type === "topic") return said(value === null ? null : wrongTopicSetting(name, value, resource));
   if (value === null) return null;
   if (type === "group") return said(wrongGroupSetting(name, value, (one) => context.setting(one)));
@@ -350,7 +350,7 @@ function wrongChange(
 }
 
 /** Validates a client metrics setting. As in Kafka, a wrong type and an out-of-range value have different errors. */
-function wrongSubscription(name: string, value: string): Verdict | null {
+function wrongSubscription(name: string, value: string): ConfigDecision | null {
   const setting = clientMetricsSetting(name);
   if (setting === null) return reject(`Unknown client metrics configuration: ${name}`);
   const wrong = invalidReason(setting, value);

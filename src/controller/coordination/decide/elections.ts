@@ -35,17 +35,17 @@ export function decideElections(
       });
       continue;
     }
-    const verdict =
+    const decision =
       command.type === "preferred"
         ? toPreferred(image, p)
         : toAny(image, p, topicRules(image, topic.name, context).minIsr(p));
-    if (typeof verdict !== "string" && mustKeepLeader(p, context)) {
-      const message = laggingMessage(`${one.topic}-${one.partition}`, verdict.leader);
+    if (typeof decision !== "string" && mustKeepLeader(p, context)) {
+      const message = laggingMessage(`${one.topic}-${one.partition}`, decision.leader);
       results.push({ error: "PREFERRED_LEADER_NOT_AVAILABLE", message, name: one.topic, partition: one.partition });
       continue;
     }
-    if (typeof verdict !== "string") records.push({ kind: "partitions-changed", topicId: topic.id, rows: [verdict] });
-    const error = typeof verdict === "string" ? verdict : "NONE";
+    if (typeof decision !== "string") records.push({ kind: "partitions-changed", topicId: topic.id, rows: [decision] });
+    const error = typeof decision === "string" ? decision : "NONE";
     if (!all || error !== "ELECTION_NOT_NEEDED")
       results.push({ error, message: null, name: one.topic, partition: one.partition });
   }
@@ -127,8 +127,8 @@ export function rebalanceRecords(
     (to === null || row.preferred === to) &&
     !cannotConnect(row.leader as NodeId, row.preferred as NodeId);
   return changeEach(image, { broker: null, wanted: movable, limit }, context, (p) => {
-    const verdict = toPreferred(image, p);
-    return typeof verdict === "string" || mustKeepLeader(p, context) ? null : verdict;
+    const decision = toPreferred(image, p);
+    return typeof decision === "string" || mustKeepLeader(p, context) ? null : decision;
   });
 }
 

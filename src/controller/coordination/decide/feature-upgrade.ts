@@ -43,18 +43,18 @@ export function decideFeatureUpgrade(image: ClusterImage, level: number, context
 /** When the active controller first saw that all nodes were upgraded, or null while any node is too old. */
 export type ReadySince = number | null;
 
-export interface Look {
+export interface UpgradeCheck {
   readonly readySinceMs: ReadySince;
   readonly records: readonly MetadataRecord[];
 }
 
 /** The periodic check, which raises the level once the rollback window has ended. */
-export function lookAtUpgrade(
+export function checkUpgrade(
   image: ClusterImage,
   readySinceMs: ReadySince,
   nowMs: number,
   context: DecideContext,
-): Look {
+): UpgradeCheck {
   if (olderNodes(image, context.controllers(), DEFAULT_FEATURE_LEVEL).length > 0)
     return { readySinceMs: null, records: [] };
   const sinceMs = readySinceMs ?? nowMs;

@@ -5,7 +5,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { registeredBroker } from "../../metadata/image-interfaces.js";
 import { REPLICAS_MAX } from "../../metadata/packed-partition-table.js";
-import { rackCount, Racks } from "../../../platform/base/rack-spread.js";
+import { rackCount, RackSpread } from "../../../platform/base/rack-spread.js";
 import { isAlive } from "./context.js";
 
 export interface Placeable {
@@ -19,13 +19,13 @@ export interface Placeable {
  * @param brokers the eligible brokers, of which there must be at least `replicas`
  * @returns the replicas of each partition, with the preferred leader first
  */
-export function place(
+export function placeReplicas(
   brokers: readonly Placeable[],
   want: { readonly partitions: number; readonly replicas: number; readonly firstPartition: number },
   below: (end: number) => number,
 ): NodeId[][] {
   const ring = interleaved(brokers).map(({ id }) => id);
-  const racks = new Racks(brokers);
+  const racks = new RackSpread(brokers);
   const start = below(ring.length);
   const shift = below(Math.max(1, ring.length - 1));
   return Array.from({ length: want.partitions }, (_, i) => {
@@ -56,7 +56,7 @@ export function place(
 export function placeWithFenced(
   up: readonly Placeable[],
   fenced: readonly Placeable[],
-  want: Parameters<typeof place>[1],
+  want: Parameters<typeof placeReplicas>[1],
   below: (end: number) => number,
 ): NodeId[][] {
   const inDownRacks = fenced.filter(({ rack }) => rack !== null && !up.some((broker) => broker.rack === rack));
@@ -64,9 +64,9 @@ export function placeWithFenced(
   const minority = Math.floor((want.replicas - 1) / 2);
   const forRacks = Math.max(0, Math.min(want.replicas - separate, rackCount(inDownRacks), minority));
   const missing = Math.max(forRacks, want.replicas - up.length);
-  const held = place(up, { ...want, replicas: want.replicas - missing }, below);
+  const held = placeReplicas(up, { ...want, replicas: want.replicas - missing }, below);
   if (missing === 0) return held;
-  const rest = place(missing === forRacks ? inDownRacks : fenced, { ...want, replicas: missing }, below);
+  const rest = placeReplicas(missing === forRacks ? inDownRacks : fenced, { ...want, replicas: missing }, below);
   return held.map((ids, i) => [...ids, ...(rest[i] ?? [])]);
 }
 

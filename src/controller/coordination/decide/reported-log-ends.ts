@@ -7,7 +7,7 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { LogEnd } from "../broker-facing-interface.js";
 import { waitsForEnds, type ReportedEnd } from "./elections.js";
 
-export class ReportedEnds {
+export class ReportedLogEnds {
   readonly #ends = new Map<string, Map<NodeId, ReportedEnd>>();
 
   /** The number of partitions that are waiting for more reports. */

@@ -13,7 +13,7 @@ const PART = 1 / 10;
 export interface Piece {
   readonly command: AdminCommand;
   /** The indexes of this piece's items in the original command. */
-  readonly places: readonly number[];
+  readonly indexes: readonly number[];
 }
 
 /** Splits the command. A small command results in a single piece. */
@@ -66,7 +66,7 @@ export function splitAdminCommand(command: AdminCommand): readonly Piece[] {
   }
 }
 
-const whole = (command: AdminCommand): Piece => ({ command, places: [] });
+const whole = (command: AdminCommand): Piece => ({ command, indexes: [] });
 const resourceKey = ({ type, name }: { readonly type: string; readonly name: string }) => `${type} ${name}`;
 const partitionKey = ({ topic, partition }: { readonly topic: string; readonly partition: number }) =>
   `${partition} ${topic}`;
@@ -81,7 +81,7 @@ function cut<Item>(
   const pieces: number[][] = [[]];
   const pieceOf = new Map<string, number[]>();
   let weight = 0;
-  for (const [place, item] of items.entries()) {
+  for (const [index, item] of items.entries()) {
     const key = keyOf(item);
     let piece = pieceOf.get(key);
     if (piece === undefined) {
@@ -93,10 +93,10 @@ function cut<Item>(
       pieceOf.set(key, piece);
       weight += weightOf(item);
     }
-    piece.push(place);
+    piece.push(index);
   }
   // All indexes are within `items`.
-  return pieces.map((places) => ({ places, command: command(places.map((place) => items[place] as Item)) }));
+  return pieces.map((indexes) => ({ indexes, command: command(indexes.map((index) => items[index] as Item)) }));
 }
 
 /** Merges the pieces' replies in the original item order. @param replies one for each piece */
@@ -106,9 +106,9 @@ export function joined(pieces: readonly Piece[], replies: readonly AdminReply[])
   if (only !== undefined && replies.length === 1) return only;
   if (rejected !== undefined) return rejected;
   const shared = replies.find((reply) => reply.sharedConfigs !== undefined)?.sharedConfigs;
-  const results: (readonly [place: number, result: AdminResult])[] = [];
-  for (const [i, { places }] of pieces.entries())
-    for (const [j, result] of (replies[i]?.results ?? []).entries()) results.push([places[j] ?? 0, result]);
+  const results: (readonly [index: number, result: AdminResult])[] = [];
+  for (const [i, { indexes }] of pieces.entries())
+    for (const [j, result] of (replies[i]?.results ?? []).entries()) results.push([indexes[j] ?? 0, result]);
   return {
     error: null,
     message: null,

@@ -182,7 +182,11 @@ function automatic(
     throw new AdminItemError("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
   if (replicas <= 0)
     throw new AdminItemError("INVALID_REPLICATION_FACTOR", "the replication factor must be at least 1");
-  return placed(image, { partitions, replicas, byDefault: topic.replicationFactor === -1, firstPartition: 0 }, context);
+  return assignReplicas(
+    image,
+    { partitions, replicas, byDefault: topic.replicationFactor === -1, firstPartition: 0 },
+    context,
+  );
 }
 
 function defaultFactor(image: ClusterImage, context: DecideContext): number {
@@ -192,7 +196,7 @@ function defaultFactor(image: ClusterImage, context: DecideContext): number {
 }
 
 /** Replicas on fenced brokers are not in the ISR until they have caught up. Cordoned brokers get none. */
-function placed(
+function assignReplicas(
   image: ClusterImage,
   want: {
     readonly partitions: number;
@@ -377,6 +381,6 @@ function moreOf(
     for (const brokers of one.assignments) checkAssignment(image, brokers, width);
   }
   const replicas =
-    one.assignments ?? placed(image, { partitions: added, replicas: width, firstPartition: first }, context);
+    one.assignments ?? assignReplicas(image, { partitions: added, replicas: width, firstPartition: first }, context);
   return { kind: "partitions-made", topicId: topic.id, first, rows: replicas.map((ids) => freshRow(image, ids)) };
 }

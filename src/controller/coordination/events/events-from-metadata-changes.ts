@@ -14,7 +14,7 @@ import type {
   PartitionFacts,
   ReplicaCause,
 } from "../../../platform/base/cluster-event-types.js";
-import { WHOLE_TOPIC, type EventRing } from "../../../platform/world/recent-events-buffer.js";
+import { WHOLE_TOPIC, type EventRing } from "../../../platform/world/event-ring.js";
 import { same } from "../decide/partition-change.js";
 
 /** The reason why a broker was fenced or lost its leadership. */

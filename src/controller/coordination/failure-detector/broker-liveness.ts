@@ -61,16 +61,16 @@ export function checkLiveness(
   broker: Pick<BrokerState, "patienceMs" | "stopping">,
   signs: Signs,
   facts: Facts,
-): { readonly verdict: Liveness; readonly nextMs: number } {
+): { readonly liveness: Liveness; readonly nextMs: number } {
   const expiresMs = signs.heardMs + facts.leaseMs;
-  if (facts.nowMs >= expiresMs) return { verdict: "fenced", nextMs: facts.nowMs + facts.leaseMs };
+  if (facts.nowMs >= expiresMs) return { liveness: "fenced", nextMs: facts.nowMs + facts.leaseMs };
   // A broker that registered without a heartbeat timeout relies on its full lease.
-  if (broker.patienceMs === undefined) return { verdict: "alive", nextMs: expiresMs };
+  if (broker.patienceMs === undefined) return { liveness: "alive", nextMs: expiresMs };
   // If leadership has already moved off the broker, only its coordinators can remain to be moved.
   const earliestMs = broker.stopping ? coordinatesUntilMs(broker.patienceMs, signs) : signs.slowUntilMs;
   const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), earliestMs);
-  if (suspectMs > facts.nowMs) return { verdict: "alive", nextMs: Math.min(suspectMs, expiresMs) };
-  return { verdict: "suspect", nextMs: Math.min(facts.nowMs + (signs.isUnheard ? 0 : broker.patienceMs), expiresMs) };
+  if (suspectMs > facts.nowMs) return { liveness: "alive", nextMs: Math.min(suspectMs, expiresMs) };
+  return { liveness: "suspect", nextMs: Math.min(facts.nowMs + (signs.isUnheard ? 0 : broker.patienceMs), expiresMs) };
 }
 
 /** The time until which a broker keeps its coordinators, because it may hold a lease from a previous controller. */

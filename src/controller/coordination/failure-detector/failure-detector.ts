@@ -8,7 +8,7 @@ import type { BrokerState, ClusterImage } from "../../metadata/image-implementat
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import {
   coordinatesUntilMs,
   isLate,
@@ -31,7 +31,7 @@ const SLOW_MS = 60_000;
 const DIAL_MS = 1_000;
 const DIAL_AGAIN_MS = 50;
 /** Between two port probes, how often to check whether the Raft voter on the broker's node has exited. */
-const VOTE_LOOK_MS = 5;
+const VOTE_POLL_MS = 5;
 
 export interface FailureDetectorParts {
   /** Null while this controller is not the active one. */
@@ -64,7 +64,7 @@ interface Watched extends Signs {
   /** Whether moving leadership off this broker has been requested. */
   isSuspect: boolean;
   /** A detected failure, and the time until which it must persist to be confirmed. */
-  doubt: { readonly verdict: Liveness; readonly confirmMs: number } | null;
+  doubt: { readonly liveness: Liveness; readonly confirmMs: number } | null;
 }
 
 export class FailureDetector {
@@ -97,7 +97,7 @@ export class FailureDetector {
       watched.renewedUntilMs = this.world.clock.nowMs() + renewalMs;
       this.onSessionLost(id, epoch);
     }
-    this.#look(this.world.clock.nowMs());
+    this.#check(this.world.clock.nowMs());
   }
 
   end(): void {
@@ -185,11 +185,11 @@ export class FailureDetector {
     this.#dueMs = dueMs;
     this.#timer = this.world.clock.after(Math.max(0, dueMs - this.world.clock.nowMs()), () => {
       this.#dueMs = Infinity;
-      this.#look(dueMs);
+      this.#check(dueMs);
     });
   }
 
-  #look(dueMs: number): void {
+  #check(dueMs: number): void {
     const nowMs = this.world.clock.nowMs();
     const leaseMs = this.parts.leaseMs();
     if (nowMs - dueMs > HELD_UP_MS) this.#awakeMs = nowMs;
@@ -201,20 +201,20 @@ export class FailureDetector {
         continue;
       }
       if (nowMs - dueMs > FROZEN_MS && nowMs >= watched.heardMs + leaseMs) watched.heardMs = nowMs - leaseMs / 2;
-      const { verdict, nextMs: worseMs } = checkLiveness(broker, watched, this.#facts(id));
-      if (verdict === "alive") watched.doubt = null;
-      const confirmMs = verdict === "alive" ? null : this.#confirm(watched, verdict, nowMs);
+      const { liveness, nextMs: worseMs } = checkLiveness(broker, watched, this.#facts(id));
+      if (liveness === "alive") watched.doubt = null;
+      const confirmMs = liveness === "alive" ? null : this.#confirm(watched, liveness, nowMs);
       nextMs = Math.min(nextMs, confirmMs ?? Math.max(worseMs, nowMs + REST_MS));
-      if (verdict === "alive" || confirmMs !== null) continue;
-      if (verdict === "fenced") this.parts.onDead(id, broker.epoch, "silence");
+      if (liveness === "alive" || confirmMs !== null) continue;
+      if (liveness === "fenced") this.parts.onDead(id, broker.epoch, "silence");
       else if (this.#hearsMajority(broker)) this.#suspect(broker, watched);
     }
     if (nextMs < Infinity) this.#armAt(nextMs);
   }
 
   /** @returns the time at which the failure will be confirmed, or null if it is confirmed now */
-  #confirm(watched: Watched, verdict: "suspect" | "fenced", nowMs: number): number | null {
-    if (watched.doubt?.verdict !== verdict) watched.doubt = { verdict, confirmMs: nowMs + CONFIRM_MS[verdict] };
+  #confirm(watched: Watched, liveness: "suspect" | "fenced", nowMs: number): number | null {
+    if (watched.doubt?.liveness !== liveness) watched.doubt = { liveness, confirmMs: nowMs + CONFIRM_MS[liveness] };
     if (nowMs < watched.doubt.confirmMs) return watched.doubt.confirmMs;
     watched.doubt = null;
     return null;
@@ -266,7 +266,7 @@ export class FailureDetector {
     const hasRefused = await this.#refuses(addresses);
     for (const endMs = this.world.clock.nowMs() + DIAL_AGAIN_MS; this.world.clock.nowMs() < endMs;) {
       if (this.parts.vote.isGone(id)) return hasRefused || this.#refuses(addresses);
-      await this.world.clock.sleep(VOTE_LOOK_MS);
+      await this.world.clock.sleep(VOTE_POLL_MS);
     }
     if (hasRefused) return this.#refuses(addresses);
     // Retry if the broker lost another session during the probe.

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 const DIAL_MS = 1_000;
 /** Probes are retried, because a DNS name or a port mapping may appear late. */
@@ -78,7 +78,7 @@ export class ReachableAddresses {
   async #dial(id: NodeId, epoch: bigint, to: RpcAddress): Promise<boolean> {
     try {
       // A cached address would prove nothing.
-      const connection = await this.world.network.connect({ ...to, timeoutMs: DIAL_MS, anew: true });
+      const connection = await this.world.network.connect({ ...to, timeoutMs: DIAL_MS, forceNew: true });
       this.#note(id, epoch, connection.remote);
       connection.destroy();
       return true;

@@ -3,7 +3,7 @@
  * deposed controller stops, and its successor starts over; partitions that are already updated produce no records.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { fenceBlock } from "../decide/broker-lifecycle-records.js";
 import type { DecideContext } from "../decide/context.js";
 import { START, type Block, type Cursor } from "../decide/partition-change.js";

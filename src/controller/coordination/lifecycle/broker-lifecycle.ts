@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { DrainCause, FenceCause } from "../../../platform/base/cluster-event-types.js";
 import type { EventName } from "../../../platform/world/log-event-names.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import {
   majorityRemainsWithout,
   decideRegister,
@@ -67,7 +67,7 @@ const FENCED = {
 export class BrokerLifecycle implements WalkParts {
   /** The reason why each broker was fenced or drained, which is attached to the resulting events. */
   readonly absences = new Map<NodeId, Absence>();
-  readonly #lanes = new Lanes();
+  readonly #queues = new BrokerQueues();
   readonly #fencing = new Set<NodeId>();
   /** Incremented whenever this controller becomes active or inactive. */
   #turns = 0;
@@ -94,12 +94,12 @@ export class BrokerLifecycle implements WalkParts {
 
   /** Returns the brokers that are being fenced, and the number of brokers with an operation in progress. */
   inspect() {
-    return { fencing: [...this.#fencing].sort((a, b) => a - b), lanes: this.#lanes.busy };
+    return { fencing: [...this.#fencing].sort((a, b) => a - b), busyBrokers: this.#queues.busy };
   }
 
   /** Ends all leadership of the broker's previous incarnation, and resolves once the registration is committed. */
   register(broker: Registering): Promise<Outcome<RegisterReply>> {
-    return this.#lanes.run(broker.nodeId, async () => {
+    return this.#queues.run(broker.nodeId, async () => {
       const secret = Buffer.from(this.world.random.bytes(24)).toString("base64url");
       const leads = this.#leading();
       this.absences.set(broker.nodeId, { kind: "broker-fenced", cause: this.#whyAgain(broker) });
@@ -123,7 +123,7 @@ export class BrokerLifecycle implements WalkParts {
   unfence(id: NodeId, epoch: bigint, isDue: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
       const leads = this.#leading();
-      const unfencing = this.#lanes.run(id, async () => {
+      const unfencing = this.#queues.run(id, async () => {
         const known = this.log.newest?.broker(id);
         const due = leads() && known?.epoch === epoch && isDue();
         if (due && (known.fenced || known.stopping)) {
@@ -157,7 +157,7 @@ export class BrokerLifecycle implements WalkParts {
    */
   stop(id: NodeId, why: StopReason, isDue: () => boolean = () => true, silentMs?: number): Promise<bigint | null> {
     const leads = this.#leading();
-    return this.#lanes.run(id, async () => {
+    return this.#queues.run(id, async () => {
       if (!isDue()) return null;
       this.absences.set(id, { kind: "broker-drained", cause: DRAIN_CAUSES[why], ...silence(silentMs) });
       const moved = await walkPartitions(
@@ -187,7 +187,7 @@ export class BrokerLifecycle implements WalkParts {
     if (this.#fencing.has(id)) return;
     this.#fencing.add(id);
     const leads = this.#leading();
-    const fencing = this.#lanes.run(id, async () => {
+    const fencing = this.#queues.run(id, async () => {
       const known = this.log.newest?.broker(id);
       if (leads() && known?.epoch === epoch && !known.fenced) {
         this.absences.set(id, { kind: "broker-fenced", cause, ...silence(silentMs) });
@@ -220,7 +220,7 @@ export class BrokerLifecycle implements WalkParts {
     let before: Promise<unknown> = this.world.clock.yield();
     for (const { id } of this.log.newest?.brokers() ?? []) {
       const turn = before;
-      before = this.#lanes.run(id, async () => {
+      before = this.#queues.run(id, async () => {
         await turn; // one broker at a time, to avoid blocking the event loop
         await walkPartitions(this, id, leads, resumeInterrupted);
       });
@@ -240,7 +240,7 @@ function silence(ms: number | undefined): { readonly silentMs?: number } {
 }
 
 /** One serial task queue per broker. */
-class Lanes {
+class BrokerQueues {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 
   /** Runs `work` after all earlier tasks for this broker have finished. A failed task halts the node. */

@@ -4,12 +4,12 @@
  */
 import { DEFAULT_FEATURE_LEVEL } from "../../metadata/records.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { DecideContext } from "../decide/context.js";
-import { lookAtUpgrade, undoMs, type ReadySince } from "../decide/feature-upgrade.js";
+import { checkUpgrade, undoMs, type ReadySince } from "../decide/feature-upgrade.js";
 import type { DecisionLog } from "../metadata-storage-interface.js";
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 export class FeatureUpgrade {
   #timer: Timer | null = null;
@@ -36,10 +36,10 @@ export class FeatureUpgrade {
   }
 
   #later(): void {
-    this.#timer = this.world.clock.after(LOOK_MS, () => this.#look());
+    this.#timer = this.world.clock.after(POLL_MS, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     const { clock, logger } = this.world;
     const { featureLevel } = this.log.image;
     if (featureLevel > this.#level)
@@ -53,7 +53,7 @@ export class FeatureUpgrade {
     const image = this.log.newest;
     if (image === null) return;
     const before = this.#readySinceMs;
-    const { readySinceMs, records } = lookAtUpgrade(image, before, clock.nowMs(), this.context);
+    const { readySinceMs, records } = checkUpgrade(image, before, clock.nowMs(), this.context);
     this.#readySinceMs = readySinceMs;
     if (records.length > 0)
       this.world.own(

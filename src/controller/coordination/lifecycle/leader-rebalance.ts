@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { isAlive, type DecideContext } from "../decide/context.js";
 import { isCatchingUp, isDisplaced, rebalanceRecords } from "../decide/elections.js";
 import type { DecisionLog } from "../metadata-storage-interface.js";

@@ -128,10 +128,10 @@ export class LogComparisons {
       const rules: TopicRules = last?.topic === topic ? last.rules : topicRules(image, topic, context);
       last = { topic, rules };
       const sinceMs = wait.sinceMs ?? nowMs;
-      const verdict = compareLogs(image, p, { reports, waitedMs: nowMs - sinceMs, minIsr: rules.minIsr(p) });
-      wait.sinceMs = verdict.is === "no-candidate" ? null : sinceMs;
-      if (verdict.is === "elected") elections.push({ ...verdict, topicId, topic, before: p });
-      if (verdict.is === "waiting") this.#quiet.untilMs = Math.min(this.#quiet.untilMs, sinceMs + comparisonWaitMs(p));
+      const decision = compareLogs(image, p, { reports, waitedMs: nowMs - sinceMs, minIsr: rules.minIsr(p) });
+      wait.sinceMs = decision.is === "no-candidate" ? null : sinceMs;
+      if (decision.is === "elected") elections.push({ ...decision, topicId, topic, before: p });
+      if (decision.is === "waiting") this.#quiet.untilMs = Math.min(this.#quiet.untilMs, sinceMs + comparisonWaitMs(p));
     }
     return elections;
   }

@@ -11,7 +11,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { within } from "../../../platform/world/promise-timeout.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { REPLICA_REPAIR_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import type { ControllerResponse, DrainRequest, RequestOf } from "../broker-controller-messages.js";

@@ -6,7 +6,7 @@
  *     stays ──▶ asks ──approved or timed out, and drained──▶ moves ──▶ safe
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { UNDECIDED, type ShutdownDecision } from "./shutdown-approval.js";
 
@@ -71,7 +71,7 @@ const NO_RESPONSE: ShutdownDecision = {
 
 export class ShutdownRequest {
   #phase: StopPhase = "stays";
-  #verdict = UNDECIDED;
+  #decision = UNDECIDED;
   #together = false;
   #forced = false;
   #untilMs = Infinity;
@@ -80,7 +80,7 @@ export class ShutdownRequest {
   /** Set while the node, which still "asks", waits for followers to fetch its acks=1 records. */
   #draining: Promise<void> | null = null;
   #waiting: (() => void)[] = [];
-  #asked: ((verdict: ShutdownDecision | null) => void)[] = [];
+  #asked: ((decision: ShutdownDecision | null) => void)[] = [];
 
   /** @param onSay called when a state change should be sent without waiting for the next scheduled heartbeat */
   constructor(
@@ -91,7 +91,7 @@ export class ShutdownRequest {
 
   get standing(): StopStanding {
     if (this.#phase === "stays") return STAYS;
-    const { waits, harms, costs } = this.#verdict;
+    const { waits, harms, costs } = this.#decision;
     const risk = this.drainer()?.risk ?? null;
     return this.#phase === "asks"
       ? { phase: "asks", waits: [...waits, ...harms], broke: [], costs }
@@ -141,7 +141,7 @@ export class ShutdownRequest {
     this.#phase = "stays";
     this.#draining = null;
     this.drainer()?.stay();
-    this.#verdict = UNDECIDED;
+    this.#decision = UNDECIDED;
     this.#together = this.#forced = false;
     this.#untilMs = Infinity;
     this.#settle();
@@ -152,10 +152,10 @@ export class ShutdownRequest {
   ask(deadlineMs: number): Promise<ShutdownDecision | null> {
     return new Promise((resolve) => {
       const timer = this.world.clock.after(deadlineMs, () => onResult(NO_RESPONSE));
-      const onResult = (verdict: ShutdownDecision | null): void => {
+      const onResult = (decision: ShutdownDecision | null): void => {
         timer.cancel();
         this.#asked = this.#asked.filter((callback) => callback !== onResult);
-        resolve(verdict);
+        resolve(decision);
       };
       this.#asked.push(onResult);
       this.onSay();
@@ -172,7 +172,7 @@ export class ShutdownRequest {
       for (const onResult of [...this.#asked]) onResult(stop ?? null);
     if (this.#phase === "asks" && said.wish?.kind === "wants") {
       if (stop === undefined) return this.#go(false); // older controllers allow every shutdown
-      this.#verdict = stop;
+      this.#decision = stop;
       this.#together ||= stop.together;
       if (stop.may) this.#go(false);
     } else if (this.#phase === "moves" && said.stopping && reply.safeToStop) this.safe();
@@ -191,7 +191,7 @@ export class ShutdownRequest {
    * no approval yet keeps waiting for a controller.
    */
   orphaned(): void {
-    if (this.#phase === "asks" && !this.#together) this.#verdict = NO_RESPONSE;
+    if (this.#phase === "asks" && !this.#together) this.#decision = NO_RESPONSE;
     else this.safe();
   }
 

@@ -5,8 +5,8 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import { CallStream } from "../calls/request-multiplexer.js";
+import type { World } from "../../../platform/world/world.js";
+import { RequestMultiplexer } from "../calls/request-multiplexer.js";
 import {
   SESSION,
   type ControllerAddress,
@@ -34,7 +34,7 @@ const LEADERLESS_MS = 1_500;
 
 export class ControllerShutdown {
   readonly shutdown: ShutdownRequest;
-  #call: { readonly to: NodeId; readonly stream: CallStream } | null = null;
+  #call: { readonly to: NodeId; readonly stream: RequestMultiplexer } | null = null;
   #timer: Timer | null = null;
   #sending = false;
   #heardMs = -Infinity;
@@ -104,7 +104,7 @@ export class ControllerShutdown {
     if (found === undefined) return null;
     if (this.#call?.to !== leader) {
       this.#call?.stream.close();
-      const stream = new CallStream(this.world, this.world.rpc.open(found, SESSION), () => {
+      const stream = new RequestMultiplexer(this.world, this.world.rpc.open(found, SESSION), () => {
         if (this.#call?.stream === stream) this.#call = null;
       });
       this.#call = { to: leader, stream };

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { DecideContext } from "../decide/context.js";
 import { START, type Cursor } from "../decide/partition-change.js";
 import type { Heartbeat, HeartbeatResponse } from "../broker-controller-messages.js";
@@ -46,11 +46,14 @@ interface Known {
   heardMs: number;
   kind: "asks" | "wants" | "leaves";
   together: boolean;
-  look: { readonly from: Cursor; readonly found: Impact };
-  verdict: ShutdownDecision;
+  scan: { readonly from: Cursor; readonly found: Impact };
+  decision: ShutdownDecision;
 }
 
-const LOOKING: ShutdownDecision = { ...UNDECIDED, waits: ["the active controller is checking this node's partitions"] };
+const CHECKING: ShutdownDecision = {
+  ...UNDECIDED,
+  waits: ["the active controller is checking this node's partitions"],
+};
 
 export class ShutdownQueue {
   readonly #known = new Map<NodeId, Known>();
@@ -93,8 +96,8 @@ export class ShutdownQueue {
       heardMs: nowMs,
       kind: "asks",
       together: false,
-      look: { from: START, found: NO_IMPACT },
-      verdict: LOOKING,
+      scan: { from: START, found: NO_IMPACT },
+      decision: CHECKING,
     };
     this.#known.set(id, known);
     known.heardMs = nowMs;
@@ -118,29 +121,29 @@ export class ShutdownQueue {
   }
 
   #decide(id: NodeId, known: Known, nowMs: number): ShutdownDecision {
-    if (known.kind === "leaves") return { ...known.verdict, may: true, waits: [], harms: [] };
+    if (known.kind === "leaves") return { ...known.decision, may: true, waits: [], harms: [] };
     const asking = {
       id,
       hasWaitedForOthers: known.kind === "asks" || nowMs - known.sinceMs >= GATHER_MS,
       together: known.together,
     };
     const view = this.#view(nowMs);
-    let verdict = decideShutdown(view, { ...asking, impact: NO_IMPACT });
-    if (!verdict.together) {
-      const { next, ...found } = impactBlock(this.facts.image(), id, known.look.from, LIMIT, this.context);
-      const impact = merged(known.look.found, found);
-      known.look = next === null ? { from: START, found: NO_IMPACT } : { from: next, found: impact };
+    let decision = decideShutdown(view, { ...asking, impact: NO_IMPACT });
+    if (!decision.together) {
+      const { next, ...found } = impactBlock(this.facts.image(), id, known.scan.from, LIMIT, this.context);
+      const impact = merged(known.scan.found, found);
+      known.scan = next === null ? { from: START, found: NO_IMPACT } : { from: next, found: impact };
       // The result of the previous scan may be stale.
-      if (next !== null) return { ...known.verdict, may: false, partial: true };
-      verdict = decideShutdown(view, { ...asking, impact });
+      if (next !== null) return { ...known.decision, may: false, partial: true };
+      decision = decideShutdown(view, { ...asking, impact });
     }
-    known.verdict = verdict;
-    if (verdict.may && known.kind === "wants") {
+    known.decision = decision;
+    if (decision.may && known.kind === "wants") {
       known.kind = "leaves"; // must be set before another node's request is checked
-      known.together ||= verdict.together;
-      this.world.logger.info({ stopping: id, together: verdict.together }, "controlled shutdown approved");
+      known.together ||= decision.together;
+      this.world.logger.info({ stopping: id, together: decision.together }, "controlled shutdown approved");
     }
-    return verdict;
+    return decision;
   }
 
   #view(nowMs: number): StopView {

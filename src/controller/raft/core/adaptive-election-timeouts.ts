@@ -6,7 +6,7 @@
  */
 import { quorumValue } from "../membership-codec-and-majority.js";
 import { minLeaderTimeoutMs } from "./messages.js";
-import { restartElectionTimer, type LeaderRole, type Raft } from "./state.js";
+import { restartElectionTimer, type LeaderRole, type Raft } from "./raft-state.js";
 
 /** How long a member uses the longer timeouts after it has observed a delay. */
 const OVERLOADED_MS = 60_000;

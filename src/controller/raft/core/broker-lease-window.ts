@@ -9,7 +9,7 @@
  */
 import { quorumValue } from "../membership-codec-and-majority.js";
 import { minLeaderTimeoutMs, type Timing } from "./messages.js";
-import type { LeaderRole, Raft } from "./state.js";
+import type { LeaderRole, Raft } from "./raft-state.js";
 
 /** The leader's clock may run slower than a follower's clock by this factor. */
 const DRIFT = 1.15;

@@ -16,9 +16,9 @@ import {
   restartElectionTimer,
   stepDown,
   voteIsDurable,
-  type Out,
+  type Outbox,
   type Raft,
-} from "./state.js";
+} from "./raft-state.js";
 
 /** After the leader's process exits, followers campaign in id order at this interval, so the first usually wins. */
 const RANK_MS = 25;
@@ -30,7 +30,7 @@ const BACKOFF_MAX = 8;
 const DISK_TIMEOUTS_MAX = 10;
 
 /** Starts pre-votes, which find out whether an election could be won without changing any term. */
-export function startElection(raft: Raft, out: Out): void {
+export function startElection(raft: Raft, out: Outbox): void {
   raft.leader = null;
   if (!voteIsDurable(raft)) return restartElectionTimer(raft, out.nowMs); // the current election is still in progress
   if (!mayCampaign(raft)) {
@@ -46,7 +46,7 @@ export function startElection(raft: Raft, out: Out): void {
   for (const voter of others(raft)) out.send(voter, { kind: "pre-vote", term: raft.term + 1, last: raft.log.last });
 }
 
-function becomeCandidate(raft: Raft, transfer: boolean, out: Out): void {
+function becomeCandidate(raft: Raft, transfer: boolean, out: Outbox): void {
   raft.term++;
   raft.votedFor = raft.key;
   raft.leaderRenewalMs = null;
@@ -75,7 +75,7 @@ function votesOf({ role }: Raft): Set<MemberKey> | undefined {
 }
 
 /** Counts the votes. Called after each granted vote, and when the candidate's own vote becomes durable. */
-export function countVotes(raft: Raft, out: Out): void {
+export function countVotes(raft: Raft, out: Outbox): void {
   if (raft.role.name !== "candidate") return;
   const { granted } = raft.role;
   if (voteIsDurable(raft)) granted.add(raft.key);
@@ -88,7 +88,7 @@ function hasLiveLeader(raft: Raft, nowMs: number): boolean {
 }
 
 /** Responds to a pre-vote request. @returns whether the pre-vote was granted */
-export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-vote">, out: Out): boolean {
+export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-vote">, out: Outbox): boolean {
   // A pre-vote from the leader means that the leader has stepped down.
   if (from === raft.leader && request.term > raft.term) replaceLeader(raft, out);
   const granted =
@@ -108,7 +108,7 @@ export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-v
   return granted;
 }
 
-export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, out: Out): void {
+export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, out: Outbox): void {
   const reject = () => out.send(from, { kind: "vote-answer", term: raft.term, granted: false });
   // While the leader is alive, a candidate must not even raise this member's term, except in a leadership transfer.
   if (request.term > raft.term && hasLiveLeader(raft, out.nowMs) && !request.transfer) return reject();
@@ -131,14 +131,19 @@ export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, 
   out.promise(from, { kind: "vote-answer", term: raft.term, granted: true, renewalMs: renewalLeftMs(raft, out.nowMs) });
 }
 
-export function onPreVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"pre-vote-answer">, out: Out): void {
+export function onPreVoteResponse(
+  raft: Raft,
+  from: MemberKey,
+  response: MessageOf<"pre-vote-answer">,
+  out: Outbox,
+): void {
   if (raft.role.name !== "prospective" || !response.granted || response.term !== raft.term + 1) return;
   raft.role.granted.add(from);
   const { granted } = raft.role;
   if (isQuorum(raft.log.members, (key) => granted.has(key))) becomeCandidate(raft, false, out);
 }
 
-export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"vote-answer">, out: Out): void {
+export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"vote-answer">, out: Outbox): void {
   const votes = votesOf(raft);
   if (votes === undefined || !response.granted) return;
   raft.role = { name: "candidate", granted: votes.add(from) };
@@ -147,7 +152,7 @@ export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<
 }
 
 /** Handles a leadership transfer: this member becomes a candidate immediately, exempt from leader stickiness. */
-export function onTimeoutNow(raft: Raft, from: MemberKey, out: Out): void {
+export function onTimeoutNow(raft: Raft, from: MemberKey, out: Outbox): void {
   if (from !== raft.leader || raft.role.name !== "follower" || !mayCampaign(raft)) return;
   stepDown(raft, out);
   becomeCandidate(raft, true, out);
@@ -162,7 +167,7 @@ export function settleTerm(
   raft: Raft,
   from: MemberKey,
   message: Exclude<Message, { kind: "vote" | "pre-vote" }>,
-  out: Out,
+  out: Outbox,
 ): boolean {
   // A granted pre-vote carries a future term, which must not be adopted.
   if (message.kind === "pre-vote-answer" && message.granted) return true;
@@ -177,13 +182,13 @@ export function settleTerm(
 }
 
 /** The leader's process has ended. */
-export function onLeaderGone(raft: Raft, out: Out): void {
+export function onLeaderGone(raft: Raft, out: Outbox): void {
   raft.heardMs = -Infinity;
   replaceLeader(raft, out);
 }
 
 /** Forgets a leader that has exited or stepped down, so that this member can vote and campaign without a timeout. */
-function replaceLeader(raft: Raft, out: Out): void {
+function replaceLeader(raft: Raft, out: Outbox): void {
   const gone = raft.leader;
   raft.leader = null;
   scheduleEarlyElection(raft, gone, out);
@@ -195,13 +200,13 @@ function replaceLeader(raft: Raft, out: Out): void {
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
-export function onVoterConnected(raft: Raft, out: Out): void {
+export function onVoterConnected(raft: Raft, out: Outbox): void {
   if (raft.role.name === "candidate" || raft.leader !== null) return;
   scheduleEarlyElection(raft, null, out);
 }
 
 /** Schedules an election after a delay based on id order. A removed member is last, because it rarely has to lead. */
-function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Out): void {
+function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Outbox): void {
   const ranks = raft.log.members.voters
     .map(memberKey)
     .filter((key) => key !== gone)

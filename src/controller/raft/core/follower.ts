@@ -4,10 +4,10 @@ import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from
 import type { MessageOf } from "./messages.js";
 import { trustLeader } from "./adaptive-election-timeouts.js";
 import { extendRenewal } from "./broker-lease-window.js";
-import type { Out, Raft } from "./state.js";
+import type { Outbox, Raft } from "./raft-state.js";
 
 /** A message from the leader of this term arrived. */
-function onLeaderMessage(raft: Raft, from: MemberKey, out: Out): void {
+function onLeaderMessage(raft: Raft, from: MemberKey, out: Outbox): void {
   assert(raft.role.name !== "leader", "one leader a term");
   if (raft.role.name !== "follower") raft.role = { name: "follower" };
   raft.leader = from;
@@ -17,7 +17,7 @@ function onLeaderMessage(raft: Raft, from: MemberKey, out: Out): void {
   raft.heardFrom = from;
 }
 
-export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append">, out: Out): void {
+export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append">, out: Outbox): void {
   raft.leaderRenewalMs = append.renewalMs ?? raft.leaderRenewalMs;
   onLeaderMessage(raft, from, out);
   const { log } = raft;
@@ -72,7 +72,7 @@ function hintFor(raft: Raft, previous: LogPoint): LogPoint {
  * commit index is used only once it points to an entry of the leader's own term. Only then does it cover all commits of
  * earlier terms, which may have relied on entries that this member lost.
  */
-function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out: Out): void {
+function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out: Outbox): void {
   const { repair } = raft;
   if (repair === null) return;
   if (repair.upTo === null && append.commit <= agreed && raft.log.termAt(append.commit) === append.term)
@@ -80,13 +80,13 @@ function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out
   endRepair(raft, out);
 }
 
-export function endRepair(raft: Raft, out: Out): void {
+export function endRepair(raft: Raft, out: Outbox): void {
   if (raft.repair?.upTo === null || raft.repair === null || raft.writing.durable < raft.repair.upTo) return;
   raft.repair = null;
   out.push({ do: "repaired" });
 }
 
-export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snapshot">, out: Out): void {
+export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snapshot">, out: Outbox): void {
   onLeaderMessage(raft, from, out);
   const { point, total, position, chunk, round } = message;
   const reply = (next: number, done: boolean) =>
@@ -122,7 +122,7 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
 }
 
 /** Adopts a verified, durable snapshot. The log may have advanced in the meantime, so no index is ever lowered. */
-export function onInstalled(raft: Raft, snapshot: Snapshot, out: Out): void {
+export function onInstalled(raft: Raft, snapshot: Snapshot, out: Outbox): void {
   const incoming = raft.incoming;
   assert(incoming !== null && incoming.index === snapshot.index, "the installed snapshot is the incoming one");
   raft.incoming = null;

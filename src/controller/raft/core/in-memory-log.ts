@@ -6,7 +6,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { decodeMembership } from "../membership-codec-and-majority.js";
 import { NO_MEMBERS, ORIGIN, type Entry, type Index, type LogPoint, type Membership, type Term } from "../types.js";
 
-export class Entries {
+export class InMemoryLog {
   /** The index and term of the entry that precedes the first entry in memory. */
   #base: LogPoint;
   /** Consecutive entries: `#list[i]` has the index `#base.index + 1 + i`. */

@@ -11,12 +11,12 @@ import { noteDelay } from "./adaptive-election-timeouts.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./replication-to-follower.js";
 import { confirmReads } from "./reads.js";
 import { beginRound } from "./broker-lease-window.js";
-import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
+import { stepDown, type LeaderRole, type Outbox, type Progress, type Raft } from "./raft-state.js";
 
 /** The maximum delay before followers are sent a new commit index while later entries are still uncommitted. */
 const COMMIT_NOTICE_MS = 5;
 
-export function becomeLeader(raft: Raft, out: Out): void {
+export function becomeLeader(raft: Raft, out: Outbox): void {
   const { nowMs } = out;
   const silentSinceMs =
     raft.role.name === "candidate" && raft.role.granted.has(raft.heardFrom ?? "") ? nowMs : raft.heardMs;
@@ -48,7 +48,7 @@ export function becomeLeader(raft: Raft, out: Out): void {
   appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
 }
 
-function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Out): void {
+function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Outbox): void {
   out.append([{ index: raft.log.last.index + 1, term: raft.term, kind: what.kind, payload: what.payload }]);
   role.uncommittedBytes += what.payload.length;
   // A membership takes effect as soon as it is appended.
@@ -69,7 +69,7 @@ export function maySubmit(raft: Raft, bytes: number): boolean {
 export function propose(
   raft: Raft,
   entry: { readonly kind: "data" | "members"; readonly payload: Uint8Array },
-  out: Out,
+  out: Outbox,
 ): void {
   const { role } = raft;
   assert(
@@ -85,7 +85,7 @@ export function propose(
   appendOwn(raft, role, entry, out);
 }
 
-export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
+export function onLeaderTick(raft: Raft, role: LeaderRole, out: Outbox): void {
   const { nowMs } = out;
   // Abort a leadership transfer whose target was not elected in time.
   if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null;
@@ -95,7 +95,7 @@ export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
   announce(raft, role, out);
 }
 
-export function onAppendResponse(raft: Raft, from: MemberKey, response: MessageOf<"append-answer">, out: Out): void {
+export function onAppendResponse(raft: Raft, from: MemberKey, response: MessageOf<"append-answer">, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const progress = role.progress.get(from);
@@ -115,7 +115,7 @@ function onAppendAccepted(
   from: MemberKey,
   progress: Progress,
   response: MessageOf<"append-answer">,
-  out: Out,
+  out: Outbox,
 ): void {
   // The response refers to another leader's log.
   if (Math.max(response.match, response.previous) > raft.log.last.index) return;
@@ -159,7 +159,7 @@ export function onSnapshotResponse(
   raft: Raft,
   from: MemberKey,
   response: MessageOf<"snapshot-answer">,
-  out: Out,
+  out: Outbox,
 ): void {
   const { role } = raft;
   if (role.name !== "leader") return;
@@ -182,7 +182,7 @@ export function onSnapshotResponse(
 }
 
 /** Commits the entries that a quorum has on disk, but only if the last of them belongs to the current term. */
-export function tryCommit(raft: Raft, out: Out): void {
+export function tryCommit(raft: Raft, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const reached = quorumValue(raft.log.members, (key) =>
@@ -200,18 +200,18 @@ export function tryCommit(raft: Raft, out: Out): void {
   if (isRemoved) leave(raft, role, out);
 }
 
-function announceCommitSoon(role: LeaderRole, out: Out): void {
+function announceCommitSoon(role: LeaderRole, out: Outbox): void {
   role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
 }
 
 /** Steps down after the leader's own removal is committed, and makes the most up-to-date voter campaign. */
-function leave(raft: Raft, role: LeaderRole, out: Out): void {
+function leave(raft: Raft, role: LeaderRole, out: Outbox): void {
   const successor = mostAdvanced(raft, role);
   if (successor !== null) out.send(successor, { kind: "timeout-now", term: raft.term });
   stepDown(raft, out);
 }
 
-export function onPeerConnected(raft: Raft, role: LeaderRole, peer: MemberKey, out: Out): void {
+export function onPeerConnected(raft: Raft, role: LeaderRole, peer: MemberKey, out: Outbox): void {
   const progress = role.progress.get(peer);
   if (progress === undefined) return;
   restart(raft, progress);
@@ -227,7 +227,7 @@ export function onPeerLost(role: LeaderRole, peer: MemberKey): void {
 }
 
 /** Starts a leadership transfer. Proposals are rejected, and the successor campaigns once it has the whole log. */
-export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
+export function onTransfer(raft: Raft, to: MemberKey | null, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader" || role.transfer !== null) return;
   const successor = to ?? mostAdvanced(raft, role);
@@ -236,7 +236,7 @@ export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
   finishTransfer(raft, role, successor, out);
 }
 
-function finishTransfer(raft: Raft, role: LeaderRole, responder: MemberKey, out: Out): void {
+function finishTransfer(raft: Raft, role: LeaderRole, responder: MemberKey, out: Outbox): void {
   if (role.transfer?.to !== responder || role.progress.get(responder)?.match !== raft.log.last.index) return;
   out.send(responder, { kind: "timeout-now", term: raft.term });
 }

@@ -4,7 +4,7 @@
  */
 import { votersChanged } from "../membership-codec-and-majority.js";
 import { memberKey, type Membership } from "../types.js";
-import type { Raft } from "./state.js";
+import type { Raft } from "./raft-state.js";
 
 /**
  * The previous change must be committed, and so must an entry of this term: otherwise two leaders in a row could each

@@ -4,7 +4,7 @@ import { everyone } from "../membership-codec-and-majority.js";
 import { memberKey, ORIGIN, type Index, type MemberKey } from "../types.js";
 import type { MessageOf } from "./messages.js";
 import { renewalMs } from "./broker-lease-window.js";
-import type { LeaderRole, Out, Progress, Raft } from "./state.js";
+import type { LeaderRole, Outbox, Progress, Raft } from "./raft-state.js";
 
 /** Adds and removes progress entries to match the current members. */
 export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void {
@@ -58,7 +58,7 @@ export function arrived(progress: Progress, match: Index): void {
 }
 
 /** Sends as many entries as fit into the pipeline. */
-export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Out): void {
+export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Outbox): void {
   const progress = role.progress.get(key);
   if (progress === undefined) return;
   if (progress.state === "probe" && !progress.paused) {
@@ -76,7 +76,7 @@ export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Out
 }
 
 /** Sends one append. @returns false if the entries were compacted and a snapshot transfer was started instead */
-function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Out): boolean {
+function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): boolean {
   const previous = progress.next - 1;
   const term = raft.log.termAt(previous);
   if (term === null) {
@@ -100,7 +100,7 @@ function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Pro
   return true;
 }
 
-function beginSnapshot(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Out): void {
+function beginSnapshot(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): void {
   assert(raft.snapshot !== null, "compacted entries are in a snapshot");
   probe(progress);
   progress.state = "snapshot";
@@ -114,7 +114,7 @@ export function sendChunk(
   key: MemberKey,
   progress: Progress,
   position: number,
-  out: Out,
+  out: Outbox,
 ): void {
   const sending = progress.snapshot;
   assert(sending !== null, "a snapshot is being sent");
@@ -149,7 +149,7 @@ export function heartbeat({ term, commit, role }: Raft): MessageOf<"append"> | n
  * Sends an empty append to all members, with round and commit index. It also checks that the logs agree up to the last
  * sent entry.
  */
-export function announce(raft: Raft, role: LeaderRole, out: Out): void {
+export function announce(raft: Raft, role: LeaderRole, out: Outbox): void {
   for (const [key, progress] of role.progress) {
     if (progress.state === "lost") continue;
     const term = raft.log.termAt(progress.next - 1);

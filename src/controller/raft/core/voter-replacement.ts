@@ -6,7 +6,7 @@
  */
 import { memberKey, type Member, type Membership } from "../types.js";
 import { mayChange } from "./membership.js";
-import type { LeaderRole, Raft } from "./state.js";
+import type { LeaderRole, Raft } from "./raft-state.js";
 
 export interface VoterReplacement {
   readonly members: Membership;

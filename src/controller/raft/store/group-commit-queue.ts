@@ -4,7 +4,7 @@
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { isExhausted } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { RaftStore, Write } from "./raft-store.js";
 
 /**

@@ -4,8 +4,8 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import type { FullDiskRetry } from "./full-disk-handling.js";
+import type { World } from "../../../platform/world/world.js";
+import type { FullDiskRetry } from "./quorum-disk-space.js";
 import { encodeRecord, encodeSegmentHead, RECORD_HEAD_BYTES, SEGMENT_HEAD_BYTES } from "./store-format.js";
 import type { Entry, Index, LogPoint } from "../types.js";
 

@@ -5,7 +5,7 @@
  * idempotent, even if it crashes partway.
  */
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { SegmentFile } from "./log-files.js";
 import { decodeSegmentHead, laterRecordFrom, recordsOf, SEGMENT_HEAD_BYTES, type SegmentHead } from "./store-format.js";
 import { ORIGIN, type Entry, type Index, type LogPoint } from "../types.js";

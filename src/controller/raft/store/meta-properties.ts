@@ -5,7 +5,7 @@
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { nodeId, uuid, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { makeDirectoryDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 export interface Identity {
   /** Empty until the disk belongs to a cluster. */

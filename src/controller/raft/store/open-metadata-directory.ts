@@ -2,11 +2,11 @@
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { makeDirectoryDurably } from "../../../platform/world/atomic-file.js";
 import type { DiskLock } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import type { Restored } from "../core/state.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Restored } from "../core/raft-state.js";
 import { IdentityError, openIdentity, writeIdentity, type Identity } from "./meta-properties.js";
 import { encodeMembership } from "../membership-codec-and-majority.js";
-import { NO_RETRY, type FullDiskRetry } from "./full-disk-handling.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-disk-space.js";
 import { RaftStore, setDirectoryAside, VoteLost, writeFirstVote } from "./raft-store.js";
 import type { Membership } from "../types.js";
 
@@ -42,15 +42,15 @@ export async function lockDisk(world: World, directory: string): Promise<DiskLoc
 /** @returns only the identity if the disk does not belong to a cluster yet. @throws IdentityError */
 export async function openDisk(
   world: World,
-  place: DiskOptions,
+  diskOptions: DiskOptions,
 ): Promise<OpenedDisk | { readonly identity: Identity; readonly store: null }> {
-  return (place.diskSpace ?? NO_RETRY).afresh(() => openAsFound(world, place));
+  return (diskOptions.diskSpace ?? NO_RETRY).afresh(() => openAsFound(world, diskOptions));
 }
 
-async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
-  const identity = await openIdentity(world, place.directory, place.nodeId);
-  const logDirectory = `${place.directory}/log`;
-  if (identity.clusterId !== "") return openLog(world, place, identity);
+async function openAsFound(world: World, diskOptions: DiskOptions): ReturnType<typeof openDisk> {
+  const identity = await openIdentity(world, diskOptions.directory, diskOptions.nodeId);
+  const logDirectory = `${diskOptions.directory}/log`;
+  if (identity.clusterId !== "") return openLog(world, diskOptions, identity);
   // An earlier start was interrupted while it bootstrapped or joined, and has acknowledged nothing.
   if (identity.starts > 1 && (await world.disk.exists(logDirectory))) await ignoreLog(world, logDirectory);
   return { identity, store: null };
@@ -61,15 +61,15 @@ async function ignoreLog(world: World, logDirectory: string): Promise<void> {
   world.logger.warn({ folder: aside }, "metadata log has no cluster id: renamed and ignored");
 }
 
-async function openLog(world: World, place: DiskOptions, identity: Identity): Promise<OpenedDisk> {
-  const options = { ...place, logDirectory: `${place.directory}/log` };
+async function openLog(world: World, diskOptions: DiskOptions, identity: Identity): Promise<OpenedDisk> {
+  const options = { ...diskOptions, logDirectory: `${diskOptions.directory}/log` };
   try {
     return { identity, ...(await RaftStore.open(world, options)) };
   } catch (error) {
     if (!(error instanceof VoteLost)) throw error;
     // Without its vote record, the node could vote twice in a term, so it rejoins under a new directory id.
     const renamed = { ...identity, directoryId: world.random.uuid() };
-    await writeIdentity(world, place.directory, renamed);
+    await writeIdentity(world, diskOptions.directory, renamed);
     const aside = (await world.disk.exists(options.logDirectory))
       ? await setDirectoryAside(world, options.logDirectory)
       : null;
@@ -88,26 +88,26 @@ async function openLog(world: World, place: DiskOptions, identity: Identity): Pr
  */
 export async function adoptCluster(
   world: World,
-  place: DiskOptions,
+  diskOptions: DiskOptions,
   { isLost, ...identity }: Identity,
   clusterId: string,
   founders: Membership | null,
 ): Promise<OpenedDisk> {
-  const logDirectory = `${place.directory}/log`;
-  const { diskSpace = NO_RETRY } = place;
+  const logDirectory = `${diskOptions.directory}/log`;
+  const { diskSpace = NO_RETRY } = diskOptions;
   // Until now, this log may have been the cluster's last one, which `kontiki quorum recover` needs in its place.
   if (isLost === true) await diskSpace.retryWhileFull(() => ignoreLog(world, logDirectory));
   await diskSpace.retryWhileFull(() =>
     writeFirstVote(world, logDirectory, { term: founders === null ? 0 : 1, votedFor: null }),
   );
   if (founders !== null) {
-    const { store } = await diskSpace.afresh(() => RaftStore.open(world, { ...place, logDirectory }));
+    const { store } = await diskSpace.afresh(() => RaftStore.open(world, { ...diskOptions, logDirectory }));
     await store.write([
       { do: "append", entries: [{ index: 1, term: 1, kind: "members", payload: encodeMembership(founders) }] },
     ]);
     store.close();
   }
   const adopted = { ...identity, clusterId };
-  await diskSpace.retryWhileFull(() => writeIdentity(world, place.directory, adopted));
-  return diskSpace.afresh(() => openLog(world, place, adopted));
+  await diskSpace.retryWhileFull(() => writeIdentity(world, diskOptions.directory, adopted));
+  return diskSpace.afresh(() => openLog(world, diskOptions, adopted));
 }

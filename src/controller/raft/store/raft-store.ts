@@ -1,26 +1,26 @@
 /**
  * The quorum's storage. Writes are made durable in groups, one group at a time, and snapshots are separate files. A
- * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (full-disk-handling.ts).
+ * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (quorum-disk-space.ts).
  *
  *     <directory>/meta.properties                 cluster, node and directory ids (meta-properties.ts)
  *     <directory>/.ballast                        space reserved for the log on a full disk
  *     <directory>/log/<first index>.log           segments (log-files.ts, log-recovery.ts)
  *                     <index>-<term>.snapshot     the two newest snapshots (snapshot-files.ts)
  *                     vote                        term and vote, as one checksummed record
- *                     durable                     lower bound of the durable end (synced-index-checkpoint.ts)
+ *                     durable                     lower bound of the durable end (durable-index.ts)
  *                     repairing                   exists while the log may lack acknowledged entries
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { moveFiles, tryRenameDirectory } from "../../../platform/world/move-directory.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import { Entries } from "../core/in-memory-log.js";
+import type { World } from "../../../platform/world/world.js";
+import { InMemoryLog } from "../core/in-memory-log.js";
 import type { Effect } from "../core/messages.js";
-import type { Restored } from "../core/state.js";
+import type { Restored } from "../core/raft-state.js";
 import { LogFiles } from "./log-files.js";
 import { recoverLog, type RecoveredLog } from "./log-recovery.js";
-import { DurableIndex } from "./synced-index-checkpoint.js";
-import { NO_RETRY, type FullDiskRetry } from "./full-disk-handling.js";
+import { DurableIndex } from "./durable-index.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-disk-space.js";
 import { SnapshotFiles } from "./snapshot-files.js";
 import { sealed, unsealed } from "./store-format.js";
 import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";
@@ -47,10 +47,10 @@ export class RaftStore {
   /** @throws VoteLost; @returns the recovered state, all of it durable */
   static async open(
     world: World,
-    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly diskSpace?: FullDiskRetry },
+    diskOptions: { readonly logDirectory: string; readonly segmentBytes: number; readonly diskSpace?: FullDiskRetry },
   ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
     const { disk, logger } = world;
-    const { logDirectory, segmentBytes, diskSpace = NO_RETRY } = place;
+    const { logDirectory, segmentBytes, diskSpace = NO_RETRY } = diskOptions;
     await makeDirectoryDurably(disk, logDirectory);
     const hard = await readVote(world, logDirectory);
     let corrupt = await disk.exists(`${logDirectory}/repairing`);
@@ -91,7 +91,10 @@ export class RaftStore {
     }
     const log = new LogFiles(world, diskSpace, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
     if (!fit.kept) await log.reset(fit.base);
-    const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
+    const entries = new InMemoryLog(fit.base, {
+      index: snapshot?.index ?? 0,
+      members: snapshot?.members ?? NO_MEMBERS,
+    });
     for (const entry of fit.entries) entries.append(entry);
     const store = new RaftStore(world, logDirectory, diskSpace, snapshots, log, marker, hard, corrupt);
     return {

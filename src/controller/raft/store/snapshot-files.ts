@@ -9,7 +9,7 @@
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { DiskFault, isExhausted, isFull, withDescriptor, type DiskFile } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { decodeMembership, encodeMembership } from "../membership-codec-and-majority.js";
 import { readUint64, writeUint64 } from "./store-format.js";
 import type { LogPoint, Membership, Snapshot } from "../types.js";

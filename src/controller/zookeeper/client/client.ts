@@ -3,10 +3,10 @@
  * chroot of the connect string.
  *
  *     client.ts      operations, the chroot
- *     session.ts     one session over many connections: request-queue.ts, watches.ts, server-selection.ts
+ *     session.ts     one session over many connections: request-queue.ts, watches.ts, server-selector.ts
  *     connection.ts  one connection: frames, pings, timeouts
  */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { JuteError, type JuteReader, type JuteWriter } from "../wire/jute.js";
 import {
   type Change,

@@ -9,7 +9,7 @@
 import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { Connection, ConnectionEnd, Remote } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { JuteError, JuteReader, JuteWriter } from "../wire/jute.js";
 import {
   type ConnectRequest,
@@ -23,7 +23,7 @@ import {
   XIDS,
   type ZkError,
 } from "../wire/messages.js";
-import { dialFaultText } from "./server-selection.js";
+import { dialFaultText } from "./server-selector.js";
 
 /** This is enough for a list of 100,000 children with names of 36 characters. */
 const FRAME_IN_MAX_BYTES = 4 * 1024 * 1024;

@@ -12,15 +12,15 @@
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { addressText } from "../../../platform/world/host-port-format.js";
-import { Reminder } from "../../../platform/world/repeating-warning.js";
+import { RepeatingWarning } from "../../../platform/world/repeating-warning.js";
 import type { Remote } from "../../../platform/world/network.js";
 import { within } from "../../../platform/world/promise-timeout.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { type JuteReader, JuteWriter } from "../wire/jute.js";
 import { type ConnectResponse, OPCODES, type WatchEvent, XIDS } from "../wire/messages.js";
 import { Counters, type ReplyHeader, ServerConnection } from "./connection.js";
 import { type Reply, RequestQueue } from "./request-queue.js";
-import { Servers } from "./server-selection.js";
+import { ServerSelector } from "./server-selector.js";
 import { Watches } from "./watches.js";
 
 export interface ZooKeeperConfig {
@@ -59,9 +59,9 @@ export class Session {
   onEvent: (event: WatchEvent) => void = () => undefined;
   readonly #world: World;
   readonly #config: ZooKeeperConfig;
-  readonly #servers: Servers;
+  readonly #servers: ServerSelector;
   readonly #queue = new RequestQueue();
-  readonly #reminder: Reminder;
+  readonly #reminder: RepeatingWarning;
   #password: Uint8Array = new Uint8Array(16);
   #lastZxid = 0n;
   #lastXid = 0;
@@ -73,8 +73,8 @@ export class Session {
   constructor(world: World, config: ZooKeeperConfig) {
     this.#world = world;
     this.#config = config;
-    this.#servers = new Servers(config.servers, world.random);
-    this.#reminder = new Reminder(world.clock, () =>
+    this.#servers = new ServerSelector(config.servers, world.random);
+    this.#reminder = new RepeatingWarning(world.clock, () =>
       world.logger.warn({ detail: this.awaits }, "waiting for ZooKeeper"),
     );
     this.#reminder.begin();

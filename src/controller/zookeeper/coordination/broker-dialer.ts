@@ -5,11 +5,11 @@
 import { backoffMs } from "../../../platform/base/backoff.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { encodeCall } from "../../coordination/calls/envelope.js";
-import type { BrokerSessions } from "../../coordination/broker-session-server.js";
+import type { BrokerSessionServer } from "../../coordination/broker-session-server.js";
 import { LEAD, type Push } from "../../coordination/broker-controller-messages.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 const REDIAL = { firstMs: 20, maxMs: 1_000 };
 
@@ -27,7 +27,7 @@ export class BrokerDialer {
   /** @param lead the first message on each stream */
   constructor(
     readonly world: World,
-    readonly sessions: Pick<BrokerSessions, "accept">,
+    readonly sessions: Pick<BrokerSessionServer, "accept">,
     readonly lead: Extract<Push, { kind: "lead" }>,
   ) {}
 

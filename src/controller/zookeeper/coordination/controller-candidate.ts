@@ -3,9 +3,9 @@
  * controller while it owns the znode.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import { RoleHistory } from "../../../platform/base/election-role-history.js";
+import { RoleHistory } from "../../../platform/base/role-history.js";
 import type { ZooKeeperRole } from "../../../protocol/reports/quorum-view-types.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ZooKeeper } from "../client/client.js";
 import { ElectedController, type ControllerConfig } from "./elected-controller.js";
 import { claimControl, resignControl, whoControls } from "./election.js";
@@ -15,13 +15,13 @@ const RETRY_MS = 50;
 /** The retry interval while a znode is unreadable, which an operator has to repair. */
 const UNREADABLE_RETRY_MS = 5_000;
 
-export class Candidate {
+export class ControllerCandidate {
   /** The controller according to ZooKeeper, or null if there is none or it has not been read yet. */
   controller: NodeId | null = null;
   active: ElectedController | null = null;
   readonly roles: RoleHistory<ZooKeeperRole>;
   #isClaiming = false;
-  #mustLook = false;
+  #needsCheck = false;
 
   /**
    * @param client returns the session on which this broker is registered, or null. An unregistered broker does not take
@@ -42,9 +42,9 @@ export class Candidate {
   }
 
   /** Checks `/controller` again, because the controller may have changed. */
-  look(): void {
+  check(): void {
     if (this.client() === null) return;
-    this.#mustLook = true;
+    this.#needsCheck = true;
     if (this.#isClaiming) return;
     this.#isClaiming = true;
     this.world.own(this.#claims(), "electing a controller");
@@ -64,15 +64,15 @@ export class Candidate {
   async #claims(): Promise<void> {
     for (;;) {
       const client = this.client(); // may be a new client, if the session expired during a wait
-      if (!this.#mustLook || client === null) break;
-      this.#mustLook = false;
+      if (!this.#needsCheck || client === null) break;
+      this.#needsCheck = false;
       const retryMs = await this.#claim(client).catch((error: unknown) => {
         if (!(error instanceof ZnodeError)) throw error;
         this.world.logger.warn({ detail: error.message }, "no controller can be elected");
         return UNREADABLE_RETRY_MS;
       });
       if (retryMs === null) continue;
-      this.#mustLook = true;
+      this.#needsCheck = true;
       await this.world.clock.sleep(retryMs);
     }
     this.#isClaiming = false;
@@ -109,7 +109,7 @@ export class Candidate {
     const active = new ElectedController(this.world, client, this.config, fence, (why) => {
       if (this.active !== active) return;
       this.resign(why);
-      this.world.clock.after(RETRY_MS, () => this.look());
+      this.world.clock.after(RETRY_MS, () => this.check());
     });
     this.active = active;
     this.#noteRole();

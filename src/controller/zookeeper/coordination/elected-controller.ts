@@ -7,7 +7,7 @@
  *                                     ▲
  *                    /brokers/ids ────┘ live brokers
  */
-import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { ActiveController, logTopics } from "../../coordination/active-controller.js";
 import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
@@ -17,12 +17,12 @@ import type { RebalanceSettings } from "../../coordination/lifecycle/leader-reba
 import type { SessionHost } from "../../coordination/broker-session-server.js";
 import type { ControllerResponse } from "../../coordination/broker-controller-messages.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ZooKeeper } from "../client/client.js";
 import { BrokerDialer } from "./broker-dialer.js";
 import { LoadFault, loadMetadata } from "./load-metadata.js";
 import { brokerOf, brokerPath, BROKERS } from "./paths.js";
-import { ZnodeLog, type Fence } from "./fenced-metadata-writer.js";
+import { ZnodeLog, type Fence } from "./znode-log.js";
 import { fromJson, type LivingBroker, ZnodeError } from "./znode-json-formats.js";
 
 export interface ControllerConfig {
@@ -56,7 +56,7 @@ export class ElectedController {
   readonly #context: DecideContext;
   readonly #controller: ActiveController;
   readonly #dialer: BrokerDialer;
-  readonly #look: Coalesced;
+  readonly #brokerCheck: CoalescedTask;
   #ended = false;
 
   /** @param onLost called if this controller cannot continue, so that it must resign for a new election */
@@ -87,7 +87,7 @@ export class ElectedController {
       controller: config.nodeId,
       epoch: fence.epoch,
     });
-    this.#look = new Coalesced(() => this.#lookAtBrokers());
+    this.#brokerCheck = new CoalescedTask(() => this.#reconcileBrokers());
   }
 
   async begin(clusterId: string): Promise<void> {
@@ -119,7 +119,7 @@ export class ElectedController {
       },
       "became active controller",
     );
-    await this.#look.run();
+    await this.#brokerCheck.run();
   }
 
   end(why: string): void {
@@ -135,7 +135,8 @@ export class ElectedController {
 
   /** Called when a znode under /brokers/ids has changed, or may have changed while disconnected. */
   brokersChanged(): void {
-    if (!this.#ended && this.log.newest !== null) this.world.own(this.#look.run(), "looking which brokers are alive");
+    if (!this.#ended && this.log.newest !== null)
+      this.world.own(this.#brokerCheck.run(), "looking which brokers are alive");
   }
 
   #lose(why: string): void {
@@ -145,7 +146,7 @@ export class ElectedController {
   /**
    * Reconciles streams and fencing with the brokers' znodes. A znode may have been created and deleted between events.
    */
-  async #lookAtBrokers(): Promise<void> {
+  async #reconcileBrokers(): Promise<void> {
     const found = await this.client.children(BROKERS);
     const ids = found.ok ? found.value.names.flatMap((name) => brokerOf(`${BROKERS}/${name}`) ?? []) : [];
     const nodes = await Promise.all(ids.map((id) => this.client.get(brokerPath(id))));

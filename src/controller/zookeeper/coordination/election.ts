@@ -5,7 +5,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ZooKeeper } from "../client/client.js";
 import { CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
 import { fromJson, toJson, ZnodeError } from "./znode-json-formats.js";
-import type { Fence } from "./fenced-metadata-writer.js";
+import type { Fence } from "./znode-log.js";
 
 /** `taken` means that another broker is the controller. After `unknown`, the attempt should be retried. */
 export type Claim = { readonly kind: "won"; readonly fence: Fence } | { readonly kind: "taken" | "unknown" };

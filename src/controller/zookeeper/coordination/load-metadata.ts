@@ -14,7 +14,7 @@ import type { ZkResult, ZooKeeper } from "../client/client.js";
 import type { Change, Stat, ZkError } from "../wire/messages.js";
 import * as paths from "./paths.js";
 import { create, remove } from "./metadata-diff-to-transactions.js";
-import { fenced, type Fence } from "./fenced-metadata-writer.js";
+import { fenced, type Fence } from "./znode-log.js";
 import { fromJson, readConfig, readRegistration, readState, stateNode, type TopicNode } from "./znode-json-formats.js";
 
 /** Metadata positions start at the controller epoch shifted by this many bits, so they increase across failovers. */
@@ -70,8 +70,8 @@ class Loading {
     const topics = await this.#topics();
     const rows: MetadataRecord[] = [...(await this.#configs(new Set(topics.map(([name]) => name))))];
     // Read the partition states of all topics together, since this takes most of a failover's time.
-    const places = topics.flatMap(([name, node]) => indexesOf(node).map((index) => paths.statePath(name, index)));
-    const states = await this.#all(places);
+    const statePaths = topics.flatMap(([name, node]) => indexesOf(node).map((index) => paths.statePath(name, index)));
+    const states = await this.#all(statePaths);
     let [at, putAt] = [0, 0];
     const put = async (): Promise<void> => {
       if (rows.length > 0) image = replay(image, rows.splice(0), image.position + 1n);

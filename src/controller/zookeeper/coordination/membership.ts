@@ -7,31 +7,31 @@
  * Kontiki's data plane reads whole images. The amount of data is the same, and each new controller resends all of it.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { CallStream } from "../../coordination/calls/request-multiplexer.js";
+import type { RequestMultiplexer } from "../../coordination/calls/request-multiplexer.js";
 import type { BrokerRegistration } from "../../coordination/broker-facing-interface.js";
 import type { Registering } from "../../coordination/decide/broker-lifecycle-records.js";
 import type { Lease, Membership, SessionPort } from "../../coordination/broker-membership-interface.js";
 import type { ReportScope } from "../../coordination/quorum-status-report.js";
-import { BrokerSession } from "../../coordination/broker-session-client.js";
+import { BrokerSessionClient } from "../../coordination/broker-session-client.js";
 import type { ControllerResponse } from "../../coordination/broker-controller-messages.js";
 import { ClusterImage } from "../../metadata/image-implementation.js";
 import type { ZooKeeperReport } from "../../../protocol/reports/raft-zookeeper-status.js";
 import type { ZooKeeperBrokerState } from "../../../protocol/reports/quorum-view-types.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import { Signal } from "../../../platform/world/condition-variable.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
-import { Candidate } from "./controller-candidate.js";
+import { ControllerCandidate } from "./controller-candidate.js";
 import type { ControllerConfig } from "./elected-controller.js";
-import { ControllerStream } from "./accept-controller-streams.js";
+import { ControllerStream } from "./controller-stream.js";
 import { brokerPath, CONTROLLER } from "./paths.js";
 import { takeProducerIds } from "./producer-ids.js";
 import type { EarlierData } from "../../../platform/base/earlier-data.js";
 import { joinCluster, prepareNodes, registerBroker, TOO_OLD, unregisterBroker } from "./register.js";
 import { readZnodes, serversSeenBy } from "./ensemble-status-report.js";
 import { ZnodeError } from "./znode-json-formats.js";
-import type { ZnodeLog } from "./fenced-metadata-writer.js";
+import type { ZnodeLog } from "./znode-log.js";
 
 export interface ZooKeeperMembershipConfig extends ControllerConfig {
   readonly zookeeper: ZooKeeperConfig;
@@ -46,15 +46,22 @@ const RETRY_MS = 500;
 const TOO_OLD_RETRY_MS = 30_000;
 
 /** The session of a broker with the active controller of a cluster on ZooKeeper. There are no voters to administer. */
-export function zookeeperSession(world: World, config: ZooKeeperMembershipConfig): BrokerSession<ZooKeeperMembership> {
+export function zookeeperSession(
+  world: World,
+  config: ZooKeeperMembershipConfig,
+): BrokerSessionClient<ZooKeeperMembership> {
   const { nodeId, zookeeper } = config;
-  return new BrokerSession(world, { nodeId, leaseMs: zookeeper.sessionMs }, new ZooKeeperMembership(world, config));
+  return new BrokerSessionClient(
+    world,
+    { nodeId, leaseMs: zookeeper.sessionMs },
+    new ZooKeeperMembership(world, config),
+  );
 }
 
 export class ZooKeeperMembership implements Membership {
   readonly heartbeatMs = null;
   readonly lag = null;
-  readonly #candidate: Candidate;
+  readonly #candidate: ControllerCandidate;
   readonly #changed: Signal;
   #client: ZooKeeper | null = null;
   /** The session on which this broker is registered. Only a registered broker takes part in elections. */
@@ -75,7 +82,7 @@ export class ZooKeeperMembership implements Membership {
     readonly config: ZooKeeperMembershipConfig,
   ) {
     this.#changed = new Signal(world);
-    this.#candidate = new Candidate(
+    this.#candidate = new ControllerCandidate(
       world,
       config,
       () => (this.#joined !== null && this.#isLive(this.#joined) ? this.#joined : null),
@@ -130,7 +137,7 @@ export class ZooKeeperMembership implements Membership {
     return this.#epoch === null ? null : { ...broker, clusterId: this.#clusterId, epoch: this.#epoch };
   }
 
-  onRegistration(call: CallStream, response: ControllerResponse | null): void {
+  onRegistration(call: RequestMultiplexer, response: ControllerResponse | null): void {
     if (response?.kind === "registered") {
       this.#rejection = null;
       return;
@@ -227,11 +234,11 @@ export class ZooKeeperMembership implements Membership {
       client.onState((state) => {
         this.#changed.notify();
         if (state !== "connected") return;
-        this.#candidate.look(); // watches miss changes that happen while disconnected
+        this.#candidate.check(); // watches miss changes that happen while disconnected
         this.#candidate.active?.brokersChanged();
       });
       client.onEvent(({ kind, path }) => {
-        if (path === CONTROLLER) return this.#candidate.look();
+        if (path === CONTROLLER) return this.#candidate.check();
         this.#candidate.active?.brokersChanged();
         // The znode was deleted manually. Recreate it, or other nodes will consider this broker dead.
         if (path === brokerPath(broker.nodeId) && kind === "deleted" && this.#joined === client)
@@ -242,7 +249,7 @@ export class ZooKeeperMembership implements Membership {
       });
       if (await this.#join(client, broker)) {
         this.#joined = client;
-        this.#candidate.look();
+        this.#candidate.check();
       }
       while (this.#isLive(client)) await this.#changed.wait(60_000);
       if (this.#closed) return;

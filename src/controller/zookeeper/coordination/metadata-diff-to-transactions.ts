@@ -3,7 +3,7 @@
  * Related writes share a transaction if they fit. If the controller fails partway through a larger topic, the next
  * controller repairs it (load-metadata.ts).
  */
-import type { ChangeLog } from "../../metadata/image-diff.js";
+import type { ChangeLog } from "../../metadata/change-log.js";
 import { type ClusterImage, configKey, type TopicState } from "../../metadata/image-implementation.js";
 import type { KeptType, PartitionImage } from "../../metadata/image-interfaces.js";
 import { SCHEMA_IDS_ENTRY } from "../../metadata/schema-id-reuse-prevention.js";

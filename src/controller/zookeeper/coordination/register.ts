@@ -6,7 +6,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { BrokerRegistration } from "../../coordination/broker-facing-interface.js";
 import type { EarlierData } from "../../../platform/base/earlier-data.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { createChroot, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
 import type { ZkError } from "../wire/messages.js";

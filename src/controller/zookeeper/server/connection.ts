@@ -8,15 +8,15 @@ import { assert, unreachable } from "../../../platform/base/assert.js";
 import { asBuffer, concatBytes } from "../../../platform/base/bytes.js";
 import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Connection } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { JuteError, JuteReader, JuteWriter } from "../wire/jute.js";
 import { OPCODES, readConnectRequest, writeConnectResponse } from "../wire/messages.js";
 import { changeResponse, EMPTY, encodeResponse, encodeEvent, type Response } from "./responses.js";
 import type { Counters } from "./mntr-metrics.js";
 import { CHANGES, encodeRequest, MEMBER_OPCODES } from "./log-entry.js";
-import type { Outcome } from "./state-machine.js";
+import type { Outcome } from "./zookeeper-state-machine.js";
 import { handleRead, type Readable } from "./reads.js";
-import { negotiated, type ConnectionKey, type Session } from "./sessions.js";
+import { negotiated, type ConnectionKey, type Session } from "./session-expiry.js";
 
 /** The server operations that a connection uses. */
 export interface ServerSide extends Readable<ClientConnection> {

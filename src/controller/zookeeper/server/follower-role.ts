@@ -2,7 +2,7 @@
 import { backoffMs } from "../../../platform/base/backoff.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import {
   decodeFromLeader,
   encodeActive,
@@ -11,7 +11,7 @@ import {
   MEMBERS,
   type FromLeader,
 } from "./leader-follower-messages.js";
-import { batchLength, type MemberRole, TurnBatch } from "./role-interface.js";
+import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 const BACKOFF = { firstMs: 10, maxMs: 200 };
 const QUEUE_MAX_BYTES = 64 << 20;

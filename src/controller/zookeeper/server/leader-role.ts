@@ -1,16 +1,16 @@
 /** The leader appends the requests of each event loop iteration to the log as one entry, and expires sessions. */
 import { bytesTotal } from "../../../platform/base/bytes.js";
-import { Coalesced } from "../../../platform/base/coalesce-calls.js";
+import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
 import type { Quorum, ReadPoint } from "../../raft/quorum-interfaces.js";
 import type { RpcStream } from "../../../platform/world/rpc.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { OPCODES } from "../wire/messages.js";
 import type { Counters } from "./mntr-metrics.js";
-import { Expiry, type Session } from "./sessions.js";
+import { SessionExpiry, type Session } from "./session-expiry.js";
 import { encodeEntry, encodeRequest, NO_CONNECTION } from "./log-entry.js";
 import { decodeToLeader, encodeSynced, encodeAccepted } from "./leader-follower-messages.js";
-import { batchLength, type MemberRole, TurnBatch } from "./role-interface.js";
+import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 /**
  * The limit for requests queued while the quorum is busy. If the disks fall further behind, clients are disconnected.
@@ -21,9 +21,9 @@ const RETRY_MS = 5;
 export class LeaderRole implements MemberRole {
   readonly serving = true;
   readonly #turn: TurnBatch;
-  readonly #expiry: Expiry;
+  readonly #expiry: SessionExpiry;
   /** Coalesces all waiting sync requests into one `readIndex` call. */
-  readonly #position: Coalesced<ReadPoint>;
+  readonly #position: CoalescedTask<ReadPoint>;
   #queue: Uint8Array[] = [];
   #followers = new Set<RpcStream>();
   #tick: Timer;
@@ -38,8 +38,8 @@ export class LeaderRole implements MemberRole {
     options: { readonly tickMs: number; readonly sessions: Iterable<Session> },
     readonly onLost: () => void,
   ) {
-    this.#position = new Coalesced(() => quorum.readIndex());
-    this.#expiry = new Expiry(options.tickMs, options.sessions);
+    this.#position = new CoalescedTask(() => quorum.readIndex());
+    this.#expiry = new SessionExpiry(options.tickMs, options.sessions);
     this.#turn = new TurnBatch(world, (requests) => this.#take(requests));
     this.#tick = this.#nextTick(options.tickMs);
   }

@@ -7,7 +7,7 @@
 import { asBuffer, concatBytes } from "../../../platform/base/bytes.js";
 import { JuteError } from "../wire/jute.js";
 import { CHANGE_KINDS, OPCODES } from "../wire/messages.js";
-import type { ConnectionKey } from "./sessions.js";
+import type { ConnectionKey } from "./session-expiry.js";
 
 /**
  * Requests that a server issues on a client's behalf. `openSession` is ZooKeeper's opcode, `resumeSession` Kontiki's.

@@ -1,6 +1,6 @@
 /** The figures that `mntr` reports, and how they are measured. */
 import { override } from "../../../platform/base/method-override-proxy.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 export class Counters {
   packetsReceived = 0;

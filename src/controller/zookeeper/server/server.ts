@@ -11,16 +11,16 @@
  */
 import type { QuorumConfig } from "../../raft/quorum-interfaces.js";
 import { startQuorum } from "../../raft/quorum-implementation.js";
-import { Signal } from "../../../platform/world/condition-variable.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
 import { encodeEvent } from "./responses.js";
 import { ClientConnection, type ServerSide } from "./connection.js";
 import { countedWorld, Counters } from "./mntr-metrics.js";
 import type { DataTree } from "./data-tree.js";
 import { handleFourLetterWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
-import { ZooKeeperMachine } from "./state-machine.js";
-import { EnsembleMember } from "./leader-follower-switching.js";
-import type { ConnectionKey } from "./sessions.js";
+import { ZooKeeperStateMachine } from "./zookeeper-state-machine.js";
+import { EnsembleMember } from "./ensemble-member.js";
+import type { ConnectionKey } from "./session-expiry.js";
 import { Watches } from "./watches.js";
 
 export interface ZooKeeperServerConfig {
@@ -63,7 +63,7 @@ export async function startZooKeeperServer(world: World, config: ZooKeeperServer
     const frame = encodeEvent(event);
     for (const watcher of watchers) watcher.send(frame);
   });
-  const machine: ZooKeeperMachine = new ZooKeeperMachine({
+  const machine: ZooKeeperStateMachine = new ZooKeeperStateMachine({
     onEvent: (event) => watches.changed(event),
     onOutcome: (key, outcome) => connections.get(key)?.onOutcome(outcome),
     onSession: (change, session) => members.role?.onSession(change, session),

@@ -3,7 +3,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { FrameSplitter } from "../../../protocol/wire/frame.js";
 import { JuteReader, JuteWriter } from "../wire/jute.js";
 import type { TreeNode } from "./data-tree.js";
-import type { Session } from "./sessions.js";
+import type { Session } from "./session-expiry.js";
 
 export interface State {
   readonly zxid: bigint;

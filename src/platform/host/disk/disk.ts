@@ -17,15 +17,15 @@ import { diskFault } from "./file-error-mapping.js";
 import { HostFile } from "./file.js";
 import { isLockedByOther } from "./detect-external-file-lock.js";
 import { lockFile } from "./exclusive-file-lock.js";
-import { FileDescriptors } from "./file-descriptor-budget.js";
+import { FileDescriptorBudget } from "./file-descriptor-budget.js";
 import { mayLink } from "./hard-link-precheck.js";
 import { pinFile } from "./file-write-lease.js";
 import { space } from "./free-space.js";
 import { IoScheduler, type DiskWork, type SyncClass } from "./io-scheduler.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./portable-path-mapping.js";
 import { fileQuirks, makeDirectories, retryWhileOpen, syncHandle } from "./os-filesystem-quirks.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
-import { loopTime } from "../process/event-loop-stall-time.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
+import { loopTime } from "../process/loop-time.js";
 
 const STATS_AT_ONCE = 16;
 /** Cheaper than `fs.promises.stat`. */
@@ -41,7 +41,7 @@ export class HostDisk implements Disk {
   readonly ballastBytes = 1024 * 1024;
   readonly #root: DiskRoot;
   readonly #traffic: IoScheduler;
-  readonly #descriptors: FileDescriptors;
+  readonly #descriptors: FileDescriptorBudget;
   #ignoresCase: boolean | null = null;
 
   /**
@@ -56,7 +56,7 @@ export class HostDisk implements Disk {
   ) {
     this.#root = { rules: path, directory: path.resolve(root) };
     this.#traffic = new IoScheduler(life, syncClass);
-    this.#descriptors = new FileDescriptors(life, onWait);
+    this.#descriptors = new FileDescriptorBudget(life, onWait);
   }
 
   get openFilesMax(): number {

@@ -12,7 +12,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import { errorCode } from "../../base/cross-realm-type-checks.js";
 import { closeNewestClient } from "../network/client-socket-eviction.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { clearTimeout, setTimeout, sleep } from "../real-timers.js";
 
 const SPARE = 4;
@@ -67,7 +67,7 @@ export function nextDescriptor(): number {
   }
 }
 
-export class FileDescriptors {
+export class FileDescriptorBudget {
   readonly #limit = openFilesLimit();
   readonly openFilesMax = openFilesShare(this.#limit);
   readonly #owners: (() => void)[] = [];

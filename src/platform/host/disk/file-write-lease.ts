@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import type { PinnedFile } from "../../world/disk.js";
 import { hasReaders } from "../network/zero-copy-sendfile.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { withSystemLibrary } from "../libc-loader.js";
 import type { IoScheduler } from "./io-scheduler.js";
 

@@ -8,8 +8,8 @@ import { diskFault } from "./file-error-mapping.js";
 import { resetReaders } from "../network/zero-copy-sendfile.js";
 import type { IoScheduler } from "./io-scheduler.js";
 import { never } from "../../world/halt-guard.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
-import { loopTime } from "../process/event-loop-stall-time.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
+import { loopTime } from "../process/loop-time.js";
 
 const WRITE_MAX_PARTS = 1000; // IOV_MAX is 1024
 

@@ -6,9 +6,9 @@
 import { diskFault } from "./file-error-mapping.js";
 import { never } from "../../world/halt-guard.js";
 import { PendingCalls } from "../../world/disk.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
-import { loopTime } from "../process/event-loop-stall-time.js";
-import { dataGate, type PoolWork } from "../threads/libuv-pool-limiter.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
+import { loopTime } from "../process/loop-time.js";
+import { dataGate, type PoolWork } from "../threads/thread-pool-limiter.js";
 
 export type SyncClass = "raft" | "data";
 

@@ -55,7 +55,7 @@ function receive(
 ): void {
   const parts: Buffer[] = [];
   let bytes = 0;
-  const judge = async (): Promise<LocalResponse> => {
+  const respond = async (): Promise<LocalResponse> => {
     if (!isFromHere(request) || isFromPage(request))
       return errorResponse(
         403,
@@ -66,7 +66,7 @@ function receive(
     return handle({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
   };
   request.on("data", (part: Buffer) => (bytes += part.length) <= BODY_MAX_BYTES && parts.push(part));
-  request.on("end", () => void judge().then((result) => send(response, result)));
+  request.on("end", () => void respond().then((result) => send(response, result)));
 }
 
 /** A page's GET for an image or a script has no Origin. "none" is an address that the user has typed. */

@@ -97,7 +97,7 @@ function rejectMalformed(
 }
 
 async function respond(served: Served, request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-  const { status, contentType, body } = await judge(served, request);
+  const { status, contentType, body } = await handle(served, request);
   const isWhole = typeof body === "string" || isBytes(body);
   const head: http.OutgoingHttpHeaders = {
     "content-type": contentType,
@@ -120,7 +120,7 @@ async function stream(body: StreamedReply["body"], response: http.ServerResponse
   await pipeline(body, response).catch(() => response.destroy()); // the client sees that it is incomplete
 }
 
-async function judge(
+async function handle(
   { routes, commands = {} }: Served,
   request: http.IncomingMessage,
 ): Promise<HttpReply | StreamedReply> {

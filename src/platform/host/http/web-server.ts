@@ -13,7 +13,7 @@ import { listenAt, plainHost, startListening } from "../network/listener-bind-ad
 import { descriptorOf } from "../network/socket-syscalls.js";
 import { unacknowledgedBytes } from "../network/unacknowledged-tcp-bytes.js";
 import { deadline } from "../process/args-env-stdio.js";
-import { TlsHandshakes } from "../tls/handshake.js";
+import { TlsHandshakes } from "../tls/tls-handshakes.js";
 import { PendingPeers } from "../tls/handshake-queue.js";
 
 export interface WebRequest {

@@ -6,10 +6,10 @@ import { isatty } from "node:tty";
 import type pino from "pino";
 import { isError } from "../../base/cross-realm-type-checks.js";
 import { AUDIT_LOG, type LogFields, type Logger } from "../../world/logger.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { logFormat } from "./log-format-setting.js";
-import { LogPipe } from "./non-blocking-log-writer.js";
-import { NodeEvents } from "../process/node-log-summarizer.js";
+import { LogPipe } from "./log-pipe.js";
+import { NodeLogSummarizer } from "../process/node-log-summarizer.js";
 import { setTimeout } from "../real-timers.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
@@ -24,7 +24,7 @@ const OF_ONE_NODE = {
 
 /** Returns a writer that converts JSON log lines to text. */
 export function humanReadable(print: (text: string) => void): (line: string) => void {
-  const events = new NodeEvents(print, (ms, then) => void setTimeout(then, ms).unref(), OF_ONE_NODE);
+  const events = new NodeLogSummarizer(print, (ms, then) => void setTimeout(then, ms).unref(), OF_ONE_NODE);
   return (line) => events.line(Number(/"node":(\d+)/.exec(line)?.[1] ?? 0), line.trimEnd());
 }
 

@@ -1,5 +1,5 @@
 /** Writes metrics in the text format of Prometheus. */
-import { scrapeSlice, type MetricSnapshot } from "./scrape-collector.js";
+import { scrapeSlice, type MetricSnapshot } from "./host-meter.js";
 
 export const PROMETHEUS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 

@@ -11,7 +11,7 @@ export interface Surroundings {
   /** The gateways of the default routes. */
   readonly gateways: readonly string[];
   /** "desktop" means a VM such as Docker Desktop's, whose proxy relays all external connections. */
-  readonly place: "machine" | "pod" | "container" | "desktop";
+  readonly kind: "machine" | "pod" | "container" | "desktop";
 }
 
 interface Ends {
@@ -24,14 +24,14 @@ export function originOf(ends: Ends): Origin {
   return originIn(surroundings(), ends);
 }
 
-export function originIn({ subnets, gateways, place }: Surroundings, { local, remote }: Ends): Origin {
+export function originIn({ subnets, gateways, kind }: Surroundings, { local, remote }: Ends): Origin {
   const isIn = (ranges: readonly string[]) => ranges.some((range) => contains(range, remote.host));
   if (local.host === "") return "unknown"; // the connection has ended
-  if (place === "pod" || isIn(["127.0.0.0/8", "::1"])) return "direct";
+  if (kind === "pod" || isIn(["127.0.0.0/8", "::1"])) return "direct";
   // The proxy for published ports connects from the gateway, or in rootless Podman from the container's own address.
-  if (place !== "machine" && (isIn(gateways) || remote.host === local.host)) return "host";
+  if (kind !== "machine" && (isIn(gateways) || remote.host === local.host)) return "host";
   if (isIn(subnets)) return "direct";
-  return place === "desktop" ? "host" : "unknown";
+  return kind === "desktop" ? "host" : "unknown";
 }
 
 function contains(range: string, host: string): boolean {
@@ -48,19 +48,19 @@ function surroundings(): Surroundings {
     return {
       subnets: Object.values(networkInterfaces()).flatMap((all = []) => all.flatMap(({ cidr }) => cidr ?? [])),
       gateways: gatewaysIn(readTextFile("/proc/net/route") ?? "", readTextFile("/proc/net/ipv6_route") ?? ""),
-      place: placeOf(),
+      kind: detectEnvironment(),
     };
   } catch {
-    return { subnets: [], gateways: [], place: "machine" }; // a sandbox may forbid these calls
+    return { subnets: [], gateways: [], kind: "machine" }; // a sandbox may forbid these calls
   }
 }
 
 /** Whether this process runs under Docker or Podman, outside of Kubernetes. */
 export function isInContainer(): boolean {
-  return ["container", "desktop"].includes(placeOf());
+  return ["container", "desktop"].includes(detectEnvironment());
 }
 
-function placeOf(): Surroundings["place"] {
+function detectEnvironment(): Surroundings["kind"] {
   if (environment()["KUBERNETES_SERVICE_HOST"] !== undefined) return "pod";
   if (!existsSync("/.dockerenv") && !existsSync("/run/.containerenv")) return "machine";
   return /linuxkit|microsoft|orbstack/i.test(release()) ? "desktop" : "container";

@@ -1,18 +1,18 @@
 /**
  * One TCP connection. All connections of a thread read into one shared buffer, because allocating a buffer per read is
  * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end
- * (end-of-tick-batching.ts).
+ * (pass.ts).
  */
 import type * as net from "node:net";
 import type { FileRegion } from "../../world/disk.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../world/network.js";
 import type { TlsPeer } from "../../world/tls-option-types.js";
 import { canSendFiles, forgetSocket, sendNow } from "./zero-copy-sendfile.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { plainHost } from "./listener-bind-addresses.js";
 import { connectionEnd } from "./socket-error-mapping.js";
 import { setImmediate } from "../real-timers.js";
-import { TlsSender } from "./chunked-tls-writer.js";
+import { TlsSender } from "./tls-sender.js";
 import { unacknowledgedBytes } from "./unacknowledged-tcp-bytes.js";
 
 interface Batch {

@@ -1,6 +1,6 @@
 /** Resolves host names ahead of connections, and refreshes them because nodes change addresses. */
 import { isIP } from "node:net";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import type { NameResolver } from "./name-resolver.js";
 import { clearTimeout, setInterval } from "../real-timers.js";
 

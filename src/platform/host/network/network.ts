@@ -8,7 +8,7 @@ import { addClient, removeClient } from "./client-socket-eviction.js";
 import { HostConnection } from "./connection.js";
 import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptor-budget.js";
 import { connectKnownFirst } from "./connect-cached-address.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { listenAt, plainHost, startListening } from "./listener-bind-addresses.js";
 import { nameResolver, type NameResolver } from "./name-resolver.js";
 import { networkFault } from "./socket-error-mapping.js";
@@ -18,7 +18,7 @@ import { limitBuffers, unlimitBuffers } from "./socket-buffer-limits.js";
 import { descriptorOf, socketCalls } from "./socket-syscalls.js";
 import { shareTlsReads } from "./tls-shared-read-buffer.js";
 import { NotTls } from "../tls/handshake-error-messages.js";
-import { dialTls, TlsHandshakes } from "../tls/handshake.js";
+import { dialTls, TlsHandshakes } from "../tls/tls-handshakes.js";
 
 export interface NetworkOptions {
   readonly names?: NameResolver;
@@ -178,7 +178,7 @@ export class HostNetwork implements Network {
 
   #connect(options: DialOptions): Promise<Connection> {
     const dial = (lookup: net.LookupFunction) => this.#dial(options, lookup);
-    return options.anew === true
+    return options.forceNew === true
       ? dial(this.#names.forSockets)
       : connectKnownFirst(this.#names, options.host, dial, (late) => late.destroy());
   }
@@ -255,7 +255,7 @@ interface DialOptions {
   readonly port: number;
   readonly timeoutMs: number;
   readonly tls?: TlsClientOptions;
-  readonly anew?: boolean;
+  readonly forceNew?: boolean;
 }
 
 function remoteOf(socket: net.Socket): { readonly host: string; readonly port: number } {

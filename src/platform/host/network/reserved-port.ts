@@ -3,7 +3,7 @@
  * that has a connection.
  */
 import * as net from "node:net";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { addressesOf, startListening } from "./listener-bind-addresses.js";
 import { networkFault } from "./socket-error-mapping.js";
 

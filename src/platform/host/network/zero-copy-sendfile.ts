@@ -5,7 +5,7 @@
  */
 import type * as net from "node:net";
 import type { FileRegion } from "../../world/disk.js";
-import { loopTime } from "../process/event-loop-stall-time.js";
+import { loopTime } from "../process/loop-time.js";
 import { withSystemLibrary } from "../libc-loader.js";
 
 interface SystemCalls {

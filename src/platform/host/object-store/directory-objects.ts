@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { errorCode, errorMessage } from "../../base/cross-realm-type-checks.js";
 import { type ListedObject, type ObjectPage, type ObjectStore, ObjectStoreError } from "../../world/object-store.js";
 import { wallMs } from "../cross-process-monotonic-clock.js";
-import { isUnfinished, PrivateDirectory, unlessGone } from "../disk/owner-only-directory.js";
+import { isUnfinished, PrivateDirectory, unlessGone } from "../disk/private-directory.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
-import { threadPoolSize } from "../threads/libuv-pool-limiter.js";
+import { threadPoolSize } from "../threads/thread-pool-limiter.js";
 import { joinChunks, WHOLE } from "./join-chunks.js";
 import { PAGE_OBJECTS } from "./keys-and-errors.js";
 

@@ -1,19 +1,19 @@
 /**
  * Opens the ObjectStore of tiered storage.
  *
- *   open.ts ──▶ (thread-client.ts ──▶ thread-main.ts) ──▶ bucket-objects.ts ──▶ s3/client.ts
+ *   open.ts ──▶ (thread-object-store.ts ──▶ thread-main.ts) ──▶ bucket-objects.ts ──▶ s3/client.ts
  *                                                    └──▶ directory-objects.ts
  */
 import { errorMessage } from "../../base/cross-realm-type-checks.js";
 import { UsageError } from "../../base/user-error.js";
 import { type ObjectStore, ObjectStoreError } from "../../world/object-store.js";
 import { environment } from "../process/args-env-stdio.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { isKey } from "./keys-and-errors.js";
 import { directoryOf, isBucketUrl, locationProblem } from "./location.js";
 import type { StoreOptions } from "./s3/options.js";
 import type { Environment } from "./s3/profile.js";
-import { ThreadObjects } from "./thread-client.js";
+import { ThreadObjectStore } from "./thread-object-store.js";
 
 const STALL_MS = 10_000;
 
@@ -43,7 +43,7 @@ export function openObjectStore(url: string, options: ObjectStoreOptions = {}): 
 /** @param hasThread false if nodes share a process, where jobs also run in the caller's thread */
 export function openWorldObjectStore(life: HostLifetime, url: string, hasThread: boolean): ObjectStore {
   life.check();
-  const store = hasThread ? guarded(() => Promise.resolve(new ThreadObjects(url))) : openObjectStore(url);
+  const store = hasThread ? guarded(() => Promise.resolve(new ThreadObjectStore(url))) : openObjectStore(url);
   const forget = life.keep(() => store.close());
   return {
     put: (key, bytes) => life.living(() => store.put(key, bytes)),

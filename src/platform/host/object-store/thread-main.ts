@@ -1,4 +1,4 @@
-/** The entry point of the thread that thread-client.ts starts. */
+/** The entry point of the thread that thread-object-store.ts starts. */
 import type { ObjectStore } from "../../world/object-store.js";
 import { threadSide } from "../threads/thread.js";
 import { openObjectStore } from "./open.js";

@@ -1,9 +1,9 @@
 /** Logs and counts stalls of this thread's event loop, with their cause. */
 import { openSync, readSync } from "node:fs";
 import { samples } from "../../world/metrics-interface.js";
-import type { Pause, World } from "../../world/side-effects-interface.js";
+import type { Pause, World } from "../../world/world.js";
 import { realNowMs, setTimeout } from "../real-timers.js";
-import { loopTime, STALL_MS, TICK_MS } from "./event-loop-stall-time.js";
+import { loopTime, STALL_MS, TICK_MS } from "./loop-time.js";
 import { stallCause, type StallCause, type StallFacts } from "./event-loop-stall-cause.js";
 
 /** Within this time after a logged stall, only one that is twice as long is logged too. All are counted. */

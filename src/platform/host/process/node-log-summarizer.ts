@@ -50,7 +50,7 @@ const ABOUT_A_VOTER: ReadonlySet<unknown> = new Set([
 ] satisfies EventName[]);
 const TOGETHER_MS = 500;
 
-export class NodeEvents {
+export class NodeLogSummarizer {
   readonly #words: ReadonlyMap<unknown, string>;
   /** The number of suppressed repeats since the first line, by node and message. */
   readonly #more = new Map<string, number>();

@@ -8,7 +8,7 @@
 import { hasOutlivedTerminal, procFile } from "./signals.js";
 import { clearTimeout, setImmediate, setInterval, setTimeout } from "../real-timers.js";
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** Called when a parent with a channel to this process has exited, even if that was before this call. */
 export function onParentGone(callback: () => void): void {
@@ -33,8 +33,8 @@ export function onNpmGone(callback: () => void): void {
     // A closed terminal ends npm, and sends this process a signal at the same moment, which may not be handled yet.
     setTimeout(() => {
       if (!hasOutlivedTerminal()) callback();
-    }, LOOK_MS);
-  }, LOOK_MS);
+    }, POLL_MS);
+  }, POLL_MS);
   timer.unref();
 }
 

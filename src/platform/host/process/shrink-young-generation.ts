@@ -25,15 +25,15 @@ type Collect = (options: { readonly type: "minor" }) => void;
 export function keepYoungHeapSmall(): void {
   let collect: Collect | null = null;
   let before = performance.eventLoopUtilization();
-  const look = (): void => {
+  const check = (): void => {
     const now = performance.eventLoopUtilization();
     const isQuiet = performance.eventLoopUtilization(now, before).utilization < QUIET;
     before = now;
     const isLarge = youngBytes() > SMALL_BYTES;
     if (isQuiet && isLarge) (collect ??= makeCollect())?.({ type: "minor" });
-    setTimeout(look, isQuiet && !isLarge ? SELDOM_MS : SOON_MS).unref();
+    setTimeout(check, isQuiet && !isLarge ? SELDOM_MS : SOON_MS).unref();
   };
-  setTimeout(look, SOON_MS).unref();
+  setTimeout(check, SOON_MS).unref();
 }
 
 /** Memory that the young generation takes from the machine. */

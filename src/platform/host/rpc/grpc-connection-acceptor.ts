@@ -13,7 +13,7 @@ import { clearTimeout, setTimeout } from "../real-timers.js";
 import { notANodeReason, reasonOf, rejectionFrame } from "./goaway-rejection-reason.js";
 import { ALPN } from "./grpc-tls-connect.js";
 import type { RpcSecurity } from "./mutual-tls-authentication.js";
-import { TlsHandshakes } from "../tls/handshake.js";
+import { TlsHandshakes } from "../tls/tls-handshakes.js";
 
 /** The first byte of every TLS connection: a handshake record. */
 const HANDSHAKE_RECORD = 0x16;
@@ -92,17 +92,17 @@ class Acceptor {
     const settle = () => {
       clearTimeout(timer);
       this.#silent.delete(socket);
-      socket.off("readable", look);
+      socket.off("readable", check);
       socket.off("close", settle);
     };
-    const look = () => {
+    const check = () => {
       const bytes = socket.read() as Buffer | null; // no encoding is set
       if (bytes === null || bytes.length === 0) return;
       settle();
       socket.unshift(bytes);
       then(bytes);
     };
-    socket.on("readable", look);
+    socket.on("readable", check);
     socket.on("close", settle);
   }
 

@@ -13,7 +13,7 @@ import { clearTimeout, setTimeout } from "../real-timers.js";
 import { notANodeReason, reasonIn, reasonOf } from "./goaway-rejection-reason.js";
 import type { RpcSecurity } from "./mutual-tls-authentication.js";
 import { NotTls } from "../tls/handshake-error-messages.js";
-import { dialTls } from "../tls/handshake.js";
+import { dialTls } from "../tls/tls-handshakes.js";
 
 /** HTTP/2 must be negotiated. */
 export const ALPN: readonly string[] = ["h2"];
@@ -77,14 +77,14 @@ function firstBytes(socket: net.Socket, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = (fault: NetworkFault | null) => {
       clearTimeout(timer);
-      socket.off("readable", look);
+      socket.off("readable", check);
       socket.off("error", fail);
       socket.off("close", closed);
       if (fault === null) return resolve();
       socket.destroy();
       reject(fault);
     };
-    const look = () => {
+    const check = () => {
       const bytes = socket.read() as Buffer | null; // a Buffer, since no encoding is set
       if (bytes === null) return;
       const reason = reasonIn(bytes);
@@ -105,7 +105,7 @@ function firstBytes(socket: net.Socket, timeoutMs: number): Promise<void> {
       () => settle(new NetworkFault("timed-out", "the peer does not support HTTP/2")),
       timeoutMs,
     );
-    socket.on("readable", look);
+    socket.on("readable", check);
     socket.on("error", fail);
     socket.on("close", closed);
   });

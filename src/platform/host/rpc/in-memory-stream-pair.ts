@@ -3,7 +3,7 @@
  * with any other transport.
  */
 import type { RpcAddress, RpcEnd } from "../../world/rpc.js";
-import { NO_HANDLERS, type RawStream } from "../../world/rpc-transport-adapter.js";
+import { NO_HANDLERS, type RawStream } from "../../world/carrier-rpc.js";
 import { setImmediate } from "../real-timers.js";
 
 export function streamPair(

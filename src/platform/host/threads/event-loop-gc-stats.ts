@@ -1,7 +1,7 @@
 /** Node's measurements of this thread's event loop and garbage collections. */
 import { performance, PerformanceObserver } from "node:perf_hooks";
-import type { Pause, ThreadWatch } from "../../world/side-effects-interface.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { Pause, ThreadWatch } from "../../world/world.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 
 /** @param onPause called for each collection, some turns of the event loop later */
 export function watchThread(life: HostLifetime, onPause: (pause: Pause) => void): ThreadWatch {

@@ -1,5 +1,5 @@
 /**
- * Default size of libuv's thread pool. Half of it is for disks (libuv-pool-limiter.ts). Idle threads cost nothing
+ * Default size of libuv's thread pool. Half of it is for disks (thread-pool-limiter.ts). Idle threads cost nothing
  * measurable.
  */
 export const POOL_THREADS = "32";

@@ -8,16 +8,9 @@ import { assert } from "../../base/assert.js";
 import { errorMessage, isError } from "../../base/cross-realm-type-checks.js";
 import { isWorkerFailure, WORKER_ENDED } from "../../world/worker-failure.js";
 import { inlineWorker } from "../../world/inline-worker.js";
-import type {
-  JobTable,
-  OffloadMemory,
-  OffloadParameters,
-  OwnWorker,
-  WorkerLimits,
-  World,
-} from "../../world/side-effects-interface.js";
+import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
 import { usableCores } from "../process/cpu-quota.js";
-import type { HostLifetime } from "../process/async-halt-guard.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { memoryLimits } from "../process/memory-limits.js";
 import { setImmediate } from "../real-timers.js";
 import { zstdDecoder } from "../zstd-decoder.js";

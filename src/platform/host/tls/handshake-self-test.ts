@@ -7,7 +7,7 @@ import type { TlsIdentity } from "../../world/tls-option-types.js";
 import { setImmediate } from "../real-timers.js";
 import { contextOf } from "./context.js";
 import { tlsFault } from "./handshake-error-messages.js";
-import { verifyError } from "./handshake.js";
+import { verifyError } from "./tls-handshakes.js";
 import { trustAllSelfSigned } from "./same-subject-certificates.js";
 
 /** `asServer` and `asClient` say why a peer with the same trust store would reject the certificate in that role. */

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type forge from "node-forge";
 import { errorMessage } from "../../base/cross-realm-type-checks.js";
-import type { Job, World } from "../../world/side-effects-interface.js";
+import type { Job, World } from "../../world/world.js";
 
 export interface Pkcs12 {
   /** PEM. */

@@ -12,7 +12,7 @@ import {
   rescale,
   toTwosComplement,
 } from "../lossless-conversions.js";
-import type { Json } from "../lossless-json.js";
+import type { Json } from "../parse-json.js";
 import type { LogicalType } from "./logical-types.js";
 import { parseUuid, printUuid } from "./date-time-uuid-conversion.js";
 

@@ -7,7 +7,7 @@ import { concatBytes } from "../../../platform/base/bytes.js";
 import { Writer } from "../../wire/writer.js";
 import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE } from "../lossless-conversions.js";
 import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../schema-format-interface.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../lossless-json.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../parse-json.js";
 import { parseLogicalBytes, printLogicalBytes } from "./binary-logical-types.js";
 import { isTemporal, type LogicalType, logicalTypeOf } from "./logical-types.js";
 import { parseUuid, temporalFlaw } from "./date-time-uuid-conversion.js";

@@ -1,6 +1,6 @@
 /** Converts JSON numbers to Avro's numeric types, and formats them as Java does. */
 
-import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../lossless-json.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../parse-json.js";
 
 /** The length of the minimum long value, including its sign. */
 const LONG_MAX_CHARACTERS = 20;

@@ -1,7 +1,7 @@
 /** Decides which Avro types a JSON value fits, and converts it. A conversion returns undefined if it does not fit. */
 
 import { bigDecimalOf, roundingOf } from "../lossless-conversions.js";
-import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../lossless-json.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../parse-json.js";
 import { parseLogicalBytes } from "./binary-logical-types.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
 import { parseTemporal, printTemporal } from "./date-time-uuid-conversion.js";

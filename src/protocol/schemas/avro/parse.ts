@@ -4,8 +4,8 @@
  */
 
 import { SchemaError, type SchemaSource } from "../schema-format-interface.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../lossless-json.js";
-import { DefaultChecker } from "./validate-field-defaults.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../parse-json.js";
+import { DefaultChecker } from "./default-checker.js";
 import { integerOf, javaDouble, withJavaNumbers } from "./json-number-conversion.js";
 import { printAvro, structureOf } from "./print.js";
 import {
@@ -49,7 +49,7 @@ const NO_PROPERTIES: ReadonlyMap<string, Json> = new Map();
 interface Scope {
   readonly namespace: string;
   /** For messages: "field shop.Order.id". */
-  readonly place: string;
+  readonly location: string;
 }
 
 /** Called for each invalid name or default. Null skips these checks. */
@@ -105,7 +105,7 @@ class Parser {
   }
 
   parse(text: string): AvroType {
-    const root = this.#type(parseJson(text, { comments: true }), { namespace: "", place: "the schema" });
+    const root = this.#type(parseJson(text, { comments: true }), { namespace: "", location: "the schema" });
     for (const [name, { scope }] of this.#undefined) throw invalid(scope, `the type ${name} is not defined`);
     for (const { first, second } of this.#redefinitions) {
       if (structureOf(first) !== structureOf(second))
@@ -115,7 +115,7 @@ class Parser {
     for (const { type, json, scope } of this.#defaults) {
       if (checker.fits(type, json)) continue;
       const expected = type.kind === "union" ? type.branches.map(typeName).join(" or ") : describeType(type);
-      this.#onFlaw?.(scope, `the default is ${describeJson(json)}, which is not a valid ${expected}`, scope.place);
+      this.#onFlaw?.(scope, `the default is ${describeJson(json)}, which is not a valid ${expected}`, scope.location);
     }
     return (isNamed(root) ? this.#names.get(root.name.full) : undefined) ?? root;
   }
@@ -199,7 +199,7 @@ class Parser {
     if (!isJsonObject(json)) throw invalid(outer, `a field must be an object, not ${describeJson(json)}`);
     const name = requiredText(json, "name", outer);
     this.#checkName(name, outer);
-    const scope = { namespace: outer.namespace, place: `field ${record.name.full}.${name}` };
+    const scope = { namespace: outer.namespace, location: `field ${record.name.full}.${name}` };
     const type = this.#type(required(json, "type", scope), scope);
     const order = json.has("order") ? requiredText(json, "order", scope).toLowerCase() : "ascending";
     if (!ORDERS.some((known) => known === order)) throw invalid(scope, `"order" must be one of ${ORDERS.join(", ")}`);
@@ -225,7 +225,7 @@ class Parser {
 
   #enum(json: JsonObject, outer: Scope): EnumType {
     const named = this.#named(json, outer, [...TYPE_KEYS, "default"]);
-    const scope = { ...outer, place: `enum ${named.name.full}` };
+    const scope = { ...outer, location: `enum ${named.name.full}` };
     const ordinals = new Map<string, number>();
     for (const symbol of requiredArray(json, "symbols", scope)) {
       if (typeof symbol !== "string") throw invalid(scope, `a symbol must be a string, not ${describeJson(symbol)}`);
@@ -235,7 +235,7 @@ class Parser {
     }
     const fallback = optionalText(json, "default");
     if (fallback !== undefined && !ordinals.has(fallback))
-      this.#onFlaw?.(scope, `the default ${describeJson(fallback)} is not one of its symbols`, scope.place);
+      this.#onFlaw?.(scope, `the default ${describeJson(fallback)} is not one of its symbols`, scope.location);
     return this.#define<EnumType>({
       ...named,
       kind: "enum",
@@ -248,7 +248,7 @@ class Parser {
   #fixed(json: JsonObject, outer: Scope): FixedType {
     const named = this.#named(json, outer);
     const size = Number(integerOf(json.get("size") ?? null, "int") ?? -1);
-    if (size < 0) throw invalid({ ...outer, place: `fixed ${named.name.full}` }, '"size" must be an int, 0 or more');
+    if (size < 0) throw invalid({ ...outer, location: `fixed ${named.name.full}` }, '"size" must be an int, 0 or more');
     return this.#define<FixedType>({ ...named, kind: "fixed", size });
   }
 
@@ -280,9 +280,9 @@ class Parser {
   }
 }
 
-const scopeOf = (type: NamedType): Scope => ({ namespace: type.name.namespace, place: describeType(type) });
+const scopeOf = (type: NamedType): Scope => ({ namespace: type.name.namespace, location: describeType(type) });
 
-const invalid = (scope: Scope, reason: string): SchemaError => new SchemaError(`In ${scope.place}: ${reason}`);
+const invalid = (scope: Scope, reason: string): SchemaError => new SchemaError(`In ${scope.location}: ${reason}`);
 
 function required(json: JsonObject, key: string, scope: Scope): Json {
   const value = json.get(key);

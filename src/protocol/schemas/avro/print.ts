@@ -1,7 +1,7 @@
 /** Prints a schema exactly as Apache Avro for Java does, because a schema id is tied to that text. */
 
 import { SCHEMA_LIMITS, SchemaError, type SchemaForm } from "../schema-format-interface.js";
-import { type Json, JsonNumber, type JsonObject, printJson, sortJsonKeys } from "../lossless-json.js";
+import { type Json, JsonNumber, type JsonObject, printJson, sortJsonKeys } from "../parse-json.js";
 import { logicalTypeOf } from "./logical-types.js";
 import { javaDouble } from "./json-number-conversion.js";
 import {

@@ -1,6 +1,6 @@
 /** A parsed Avro schema. Names are resolved to type objects, so types are shared and may be recursive. */
 
-import type { Json, JsonObject } from "../lossless-json.js";
+import type { Json, JsonObject } from "../parse-json.js";
 
 export const PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"] as const;
 export type PrimitiveKind = (typeof PRIMITIVES)[number];

@@ -1,8 +1,8 @@
 /** Compatibility rules for the keywords that constrain a value's size, range or pattern. */
-import { describeJson, JsonNumber, type Json } from "../lossless-json.js";
+import { describeJson, JsonNumber, type Json } from "../parse-json.js";
 import { compareNumbers, isMultiple } from "./exact-number-comparison.js";
-import { differs, type Finding, type Judge } from "./compatibility-finding.js";
-import type { Typed } from "./normalized-shape.js";
+import { differs, type Finding, type Comparator } from "./compatibility-finding.js";
+import type { Typed } from "./shape-normalizer.js";
 
 /** Returns the suffix of the incompatibility kind if the reader's bound is stricter than the writer's, or null. */
 type Change = (reader: Json, writer: Json) => string | null;
@@ -31,11 +31,11 @@ const BOUNDS: { readonly [kind in Typed["kind"]]?: Bounds } = {
   array: { maxItems: upper, minItems: lower, uniqueItems: same },
 };
 
-export function compareBounds(judge: Judge, reader: Typed, writer: Typed): Finding[] {
+export function compareBounds(comparator: Comparator, reader: Typed, writer: Typed): Finding[] {
   return Object.entries(BOUNDS[reader.kind] ?? {}).flatMap(([keyword, change]) => {
     const [read, written] = [boundOf(reader, keyword), boundOf(writer, keyword)];
     if (read === undefined) return [];
-    judge.spend(lengthOf(read) + lengthOf(written));
+    comparator.spend(lengthOf(read) + lengthOf(written));
     const ending = written === undefined ? "ADDED" : change(read, written);
     if (ending === null) return [];
     const kind = `${keyword.replace(/[A-Z]/, "_$&").toUpperCase()}_${ending}`;

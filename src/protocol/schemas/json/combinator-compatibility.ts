@@ -2,30 +2,37 @@
  * Compatibility rules for `allOf`, `anyOf` and `oneOf`. As in Confluent's registry, alternatives are assumed not to
  * overlap.
  */
-import { descend, describeShape, differs, typeChanged, type Finding, type Judge } from "./compatibility-finding.js";
-import { isCombined, type Combined, type Shape } from "./normalized-shape.js";
+import {
+  descend,
+  describeShape,
+  differs,
+  typeChanged,
+  type Finding,
+  type Comparator,
+} from "./compatibility-finding.js";
+import { isCombined, type Combined, type Shape } from "./shape-normalizer.js";
 
 type Part = readonly [digest: string, shape: Shape];
 
 /** Compares two schemas, of which at least one is an `allOf`, `anyOf` or `oneOf`. */
-export function compareCombined(judge: Judge, reader: Shape, writer: Shape): readonly Finding[] {
+export function compareCombined(comparator: Comparator, reader: Shape, writer: Shape): readonly Finding[] {
   const [read, written] = [partsOf(reader), partsOf(writer)];
   const both = isCombined(reader) && isCombined(writer) ? { reader, writer } : null;
   const isAlike = both !== null && (reader.kind === writer.kind || reader.kind === "anyOf");
-  const findings = isAlike ? compareParts(judge, both.reader, both.writer) : null;
+  const findings = isAlike ? compareParts(comparator, both.reader, both.writer) : null;
   if (findings?.length === 0) return [];
 
   // One compatible subschema suffices if it is an alternative of the reader, or part of the writer's `allOf`.
   const isSum = (shape: Shape) => shape.kind === "anyOf" || shape.kind === "oneOf";
-  if (isSum(reader) && [...read.values()].some((part) => judge.reads(part, writer))) return [];
-  if (writer.kind === "allOf" && [...written.values()].some((part) => judge.reads(reader, part))) return [];
+  if (isSum(reader) && [...read.values()].some((part) => comparator.reads(part, writer))) return [];
+  if (writer.kind === "allOf" && [...written.values()].some((part) => comparator.reads(reader, part))) return [];
   if (findings !== null && (read.size > 1 || written.size > 1) && reader.kind === writer.kind) return findings;
 
   const [onlyRead, onlyWritten] = [read, written].map((parts) =>
     parts.size === 1 ? [...parts.values()][0] : undefined,
   );
-  if (onlyWritten !== undefined) return descend(judge, "", reader, onlyWritten);
-  if (onlyRead !== undefined) return descend(judge, "", onlyRead, writer);
+  if (onlyWritten !== undefined) return descend(comparator, "", reader, onlyWritten);
+  if (onlyRead !== undefined) return descend(comparator, "", onlyRead, writer);
   if (findings !== null) return findings;
   if (both === null) return [typeChanged(reader, writer)];
   const reason = `the reader's schema has ${describeShape(reader)}, and the writer's schema ${describeShape(writer)}`;
@@ -37,16 +44,16 @@ function partsOf(shape: Shape): ReadonlyMap<string, Shape> {
 }
 
 /** Each `allOf` subschema of the reader, or each alternative of the writer, needs a distinct compatible counterpart. */
-function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding[] {
+function compareParts(comparator: Comparator, reader: Combined, writer: Combined): Finding[] {
   const isProduct = reader.kind === "allOf";
   const [needing, offered] = isProduct ? [reader.parts(), writer.parts()] : [writer.parts(), reader.parts()];
   const sides = (part: Shape, other: Shape) =>
     isProduct ? { reader: part, writer: other } : { reader: other, writer: part };
   const fits = (part: Shape, other: Shape) => {
     const { reader, writer } = sides(part, other);
-    return judge.reads(reader, writer);
+    return comparator.reads(reader, writer);
   };
-  judge.spend(needing.size + offered.size);
+  comparator.spend(needing.size + offered.size);
   const { unmatched, free } = match([...needing], offered, fits);
   const findings: Finding[] = [];
   if (needing.size > offered.size) {
@@ -63,7 +70,7 @@ function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding
   // Unmatched subschemas of the same kind on both sides are probably two versions of one edited subschema.
   const written = [...writer.parts().values()];
   for (const part of unmatched) {
-    judge.spend(free.length + written.length);
+    comparator.spend(free.length + written.length);
     const at = free.findIndex(({ kind }) => kind === part.kind);
     const [other] = at < 0 ? [] : free.splice(at, 1);
     if (other === undefined) continue;
@@ -88,9 +95,9 @@ function match(
     holders.set(digest, part);
     held.set(part, digest);
   };
-  const places = [...offered.keys()];
+  const indexes = [...offered.keys()];
   needing.forEach((part, index) => {
-    const digest = offered.has(part[0]) ? part[0] : (places[index] ?? "");
+    const digest = offered.has(part[0]) ? part[0] : (indexes[index] ?? "");
     const other = offered.get(digest);
     if (other !== undefined && !holders.has(digest) && fits(part[1], other)) give(part, digest);
   });

@@ -1,5 +1,5 @@
 /** The input and result types of the JSON Schema compatibility rules. */
-import { isCombined, isTyped, type Shape } from "./normalized-shape.js";
+import { isCombined, isTyped, type Shape } from "./shape-normalizer.js";
 
 /** A reason why the reader's schema rejects a value that the writer's schema allows. */
 export interface Finding {
@@ -11,7 +11,7 @@ export interface Finding {
   readonly within?: { readonly reader: Shape; readonly writer: Shape };
 }
 
-export interface Judge {
+export interface Comparator {
   /**
    * Whether `reader` accepts all values of `writer`. Optimistic: if a true result proves wrong, the caller is rerun.
    */
@@ -27,8 +27,8 @@ export function differs(at: string, kind: string, reason: string, within?: Findi
 }
 
 /** Compares two subschemas. Returns no findings if they are compatible. */
-export function descend(judge: Judge, at: string, reader: Shape, writer: Shape): Finding[] {
-  return judge.reads(reader, writer) ? [] : [{ at, within: { reader, writer } }];
+export function descend(comparator: Comparator, at: string, reader: Shape, writer: Shape): Finding[] {
+  return comparator.reads(reader, writer) ? [] : [{ at, within: { reader, writer } }];
 }
 
 export function typeChanged(reader: Shape, writer: Shape): Finding {

@@ -1,4 +1,4 @@
-import { isJsonObject, type Json } from "../lossless-json.js";
+import { isJsonObject, type Json } from "../parse-json.js";
 
 /** Numbered so that a later draft is greater. */
 export type Draft = 4 | 6 | 7 | 2019 | 2020;

@@ -1,5 +1,5 @@
 /** Exact comparison of JSON numbers. As doubles, 2^63 - 1 equals 2^63, and 0.3 is not a multiple of 0.1. */
-import type { JsonNumber } from "../lossless-json.js";
+import type { JsonNumber } from "../parse-json.js";
 
 /** sign × digits × 10^exponent. The digits neither start nor end with a zero. */
 interface Decimal {

@@ -1,17 +1,17 @@
 /**
  * JSON Schema, drafts 4 to 2020-12.
  *
- *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts
+ *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ shape-normalizer.ts
  *        ─▶ recursive-compatibility-check.ts (using compatibility-rules.ts)
  *
  * Records are JSON already, and are not validated against their schema.
  */
 import { SCHEMA_LIMITS, SchemaError, type RecordCodec, type SchemaFormat } from "../schema-format-interface.js";
-import { describeJson, isJsonObject, parseJson, printJson, sortJsonKeys, type Json } from "../lossless-json.js";
+import { describeJson, isJsonObject, parseJson, printJson, sortJsonKeys, type Json } from "../parse-json.js";
 import { compareShapes } from "./recursive-compatibility-check.js";
 import { checkMetaSchema } from "./meta-schema.js";
 import { References } from "./references.js";
-import { Shapes } from "./normalized-shape.js";
+import { ShapeNormalizer } from "./shape-normalizer.js";
 
 export interface JsonSchema {
   readonly root: Json;
@@ -36,7 +36,10 @@ export const JSON_SCHEMA: SchemaFormat<JsonSchema> = {
   },
   print: ({ root }, form) => printJson(form === "normalized" ? sortJsonKeys(root) : root),
   incompatibilities: (reader, writer) =>
-    compareShapes(new Shapes(reader.references).of(reader.root), new Shapes(writer.references).of(writer.root)),
+    compareShapes(
+      new ShapeNormalizer(reader.references).of(reader.root),
+      new ShapeNormalizer(writer.references).of(writer.root),
+    ),
   codec: () => CODEC,
 };
 

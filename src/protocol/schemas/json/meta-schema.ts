@@ -3,7 +3,7 @@ import type { Ajv, AnySchemaObject, Options, ValidateFunction } from "ajv";
 import { assert } from "../../../platform/base/assert.js";
 import { lazy } from "../../../platform/base/lazy-package-loader.js";
 import { SchemaError } from "../schema-format-interface.js";
-import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
+import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../parse-json.js";
 import { draftOf, type Draft } from "./draft-versions.js";
 import { subschemas } from "./references.js";
 

@@ -3,9 +3,9 @@
  * (closed), or constrained by a schema (partially open). A writer with an open model may have stored any value under
  * any name, so a reader cannot add a type for that name.
  */
-import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../lossless-json.js";
-import { descend, differs, type Finding, type Judge } from "./compatibility-finding.js";
-import { ANYTHING, type Shape, type Typed } from "./normalized-shape.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../parse-json.js";
+import { descend, differs, type Finding, type Comparator } from "./compatibility-finding.js";
+import { ANYTHING, type Shape, type Typed } from "./shape-normalizer.js";
 
 const NO_MEMBERS: ReadonlyMap<string, Json> = new Map();
 /** If any of these keywords is present, `unevaluatedProperties` and `unevaluatedItems` depend on other schemas. */
@@ -19,10 +19,10 @@ interface Member {
   readonly shape: Shape;
 }
 
-export function compareObjects(judge: Judge, reader: Typed, writer: Typed): Finding[] {
-  const [read, written] = [membersOf(judge, reader, "properties"), membersOf(judge, writer, "properties")];
-  const wasRequired = namesOf(judge, writer.keywords.get("required"));
-  const required = namesOf(judge, reader.keywords.get("required"));
+export function compareObjects(comparator: Comparator, reader: Typed, writer: Typed): Finding[] {
+  const [read, written] = [membersOf(comparator, reader, "properties"), membersOf(comparator, writer, "properties")];
+  const wasRequired = namesOf(comparator, writer.keywords.get("required"));
+  const required = namesOf(comparator, reader.keywords.get("required"));
   const isMissed = (name: string, schema: Json) => required.has(name) && !reader.shapes.hasDefault(schema);
   const property = (name: string, shape: Shape): Member => ({
     at: `/properties/${name}`,
@@ -35,52 +35,52 @@ export function compareObjects(judge: Judge, reader: Typed, writer: Typed): Find
     const counterpart = read.get(name);
     const shape = writer.shapes.of(schema);
     if (counterpart === undefined) {
-      findings.push(removed(judge, property(name, shape), unlisted(judge, reader, name)));
+      findings.push(removed(comparator, property(name, shape), unlisted(comparator, reader, name)));
       continue;
     }
     if (isMissed(name, counterpart) && !wasRequired.has(name)) {
       const reason = `the reader's schema requires ${describeJson(name)} without a default, and the writer's schema does not`;
       findings.push([differs(`/required/${name}`, "REQUIRED_ATTRIBUTE_ADDED", reason)]);
     }
-    findings.push(descend(judge, `/properties/${name}`, reader.shapes.of(counterpart), shape));
+    findings.push(descend(comparator, `/properties/${name}`, reader.shapes.of(counterpart), shape));
   }
-  const hasPatterns = membersOf(judge, writer, "patternProperties").size > 0;
+  const hasPatterns = membersOf(comparator, writer, "patternProperties").size > 0;
   for (const [name, schema] of read) {
     if (written.has(name)) continue;
     const member = property(name, reader.shapes.of(schema));
     // Confluent's registry assumes that a writer with `patternProperties` uses no other undeclared names.
-    const allowed = unlisted(judge, writer, name).filter((shape) => shape !== ANYTHING || !hasPatterns);
-    findings.push(added(judge, member, allowed));
+    const allowed = unlisted(comparator, writer, name).filter((shape) => shape !== ANYTHING || !hasPatterns);
+    findings.push(added(comparator, member, allowed));
     if (allowed.includes(ANYTHING) || !isMissed(name, schema)) continue;
     const reason = `the reader's schema requires ${member.name} without a default, and the writer's schema lacks it`;
     findings.push([differs(member.at, "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", reason)]);
   }
   return [
     ...findings.flat(),
-    ...compareDependencies(judge, reader, writer),
-    ...compareRest(judge, "Properties", restOfObject(reader), restOfObject(writer)),
+    ...compareDependencies(comparator, reader, writer),
+    ...compareRest(comparator, "Properties", restOfObject(reader), restOfObject(writer)),
   ];
 }
 
-export function compareArrays(judge: Judge, reader: Typed, writer: Typed): Finding[] {
-  const [read, written] = [itemsOf(judge, reader), itemsOf(judge, writer)];
+export function compareArrays(comparator: Comparator, reader: Typed, writer: Typed): Finding[] {
+  const [read, written] = [itemsOf(comparator, reader), itemsOf(comparator, writer)];
   const findings = (read.listed.length > written.listed.length ? read : written).listed.flatMap((shape, index) => {
     const member: Member = { at: `/items/${index}`, noun: "ITEM", name: `item ${index}`, shape };
     const [ofReader, ofWriter] = [read.listed[index], written.listed[index]];
-    if (ofReader === undefined) return removed(judge, member, [read.rest]);
-    if (ofWriter === undefined) return added(judge, member, [written.rest]);
-    return descend(judge, member.at, ofReader, ofWriter);
+    if (ofReader === undefined) return removed(comparator, member, [read.rest]);
+    if (ofWriter === undefined) return added(comparator, member, [written.rest]);
+    return descend(comparator, member.at, ofReader, ofWriter);
   });
-  if (read.listed.length > 0) return [...findings, ...compareRest(judge, "Items", read.rest, written.rest)];
-  if (written.rest !== ANYTHING || judge.reads(read.rest, ANYTHING))
-    return [...findings, ...descend(judge, "/items", read.rest, written.rest)];
+  if (read.listed.length > 0) return [...findings, ...compareRest(comparator, "Items", read.rest, written.rest)];
+  if (written.rest !== ANYTHING || comparator.reads(read.rest, ANYTHING))
+    return [...findings, ...descend(comparator, "/items", read.rest, written.rest)];
   const reason = "the reader's schema limits the items, and the writer's schema allows any";
   return [...findings, differs("/items", "SCHEMA_ADDED", reason)];
 }
 
 /** @param taken the schemas that the reader applies to an undeclared member */
-function removed(judge: Judge, { at, noun, name, shape }: Member, taken: readonly Shape[]): Finding[] {
-  const reader = taken.find((other) => !judge.reads(other, shape));
+function removed(comparator: Comparator, { at, noun, name, shape }: Member, taken: readonly Shape[]): Finding[] {
+  const reader = taken.find((other) => !comparator.reads(other, shape));
   if (reader === undefined) return [];
   const lacks = `the reader's schema lacks ${name} of the writer's schema`;
   if (reader.kind === "false")
@@ -92,8 +92,8 @@ function removed(judge: Judge, { at, noun, name, shape }: Member, taken: readonl
 }
 
 /** @param allowed the schemas that the writer applies to an undeclared member */
-function added(judge: Judge, { at, noun, name, shape }: Member, allowed: readonly Shape[]): Finding[] {
-  const writer = allowed.find((other) => !judge.reads(shape, other));
+function added(comparator: Comparator, { at, noun, name, shape }: Member, allowed: readonly Shape[]): Finding[] {
+  const writer = allowed.find((other) => !comparator.reads(shape, other));
   if (writer === undefined) return [];
   const adds = `the reader's schema adds ${name}, where the writer's schema allows`;
   if (writer.kind === "true") {
@@ -107,21 +107,21 @@ function added(judge: Judge, { at, noun, name, shape }: Member, allowed: readonl
   return [differs(at, kind, `${adds} other values`, { reader: shape, writer })];
 }
 
-function compareRest(judge: Judge, what: "Properties" | "Items", reader: Shape, writer: Shape): Finding[] {
+function compareRest(comparator: Comparator, what: "Properties" | "Items", reader: Shape, writer: Shape): Finding[] {
   const at = `/additional${what}`;
-  if (judge.reads(reader, writer)) return [];
+  if (comparator.reads(reader, writer)) return [];
   if (reader.kind !== "false" && writer.kind !== "true") return [{ at, within: { reader, writer } }];
   const [ending, verb] = reader.kind === "false" ? ["REMOVED", "forbids"] : ["NARROWED", "limits"];
   const reason = `the reader's schema ${verb} other ${what.toLowerCase()}, which the writer's schema allows`;
   return [differs(at, `ADDITIONAL_${what.toUpperCase()}_${ending}`, reason)];
 }
 
-function compareDependencies(judge: Judge, reader: Typed, writer: Typed): Finding[] {
-  const written = dependenciesOf(judge, writer);
-  const { lists, schemas } = dependenciesOf(judge, reader);
+function compareDependencies(comparator: Comparator, reader: Typed, writer: Typed): Finding[] {
+  const written = dependenciesOf(comparator, writer);
+  const { lists, schemas } = dependenciesOf(comparator, reader);
   const beside = (name: string) => `when ${describeJson(name)} is present, and the writer's schema does not`;
   const ofLists = [...lists].flatMap(([name, list]) => {
-    const [needed, given] = [namesOf(judge, list), namesOf(judge, written.lists.get(name))];
+    const [needed, given] = [namesOf(comparator, list), namesOf(comparator, written.lists.get(name))];
     const missing = [...needed].find((other) => !given.has(other));
     if (missing === undefined) return [];
     const change = [...given].every((other) => needed.has(other)) ? "EXTENDED" : "CHANGED";
@@ -134,15 +134,19 @@ function compareDependencies(judge: Judge, reader: Typed, writer: Typed): Findin
   });
   const ofSchemas = [...schemas].flatMap(([name, schema]) => {
     const [at, counterpart] = [`/dependencies/${name}`, written.schemas.get(name)];
-    if (counterpart !== undefined) return descend(judge, at, reader.shapes.of(schema), writer.shapes.of(counterpart));
+    if (counterpart !== undefined)
+      return descend(comparator, at, reader.shapes.of(schema), writer.shapes.of(counterpart));
     return differs(at, "DEPENDENCY_SCHEMA_ADDED", `the reader's schema applies a dependent schema ${beside(name)}`);
   });
   return [...ofLists, ...ofSchemas];
 }
 
-function dependenciesOf(judge: Judge, shape: Typed): { readonly lists: JsonObject; readonly schemas: JsonObject } {
+function dependenciesOf(
+  comparator: Comparator,
+  shape: Typed,
+): { readonly lists: JsonObject; readonly schemas: JsonObject } {
   const keywords = shape.draft >= 2019 ? ["dependencies", "dependentRequired", "dependentSchemas"] : ["dependencies"];
-  const all = keywords.flatMap((keyword) => [...membersOf(judge, shape, keyword)]);
+  const all = keywords.flatMap((keyword) => [...membersOf(comparator, shape, keyword)]);
   return {
     lists: new Map(all.filter(([, value]) => isJsonArray(value))),
     schemas: new Map(all.filter(([, value]) => !isJsonArray(value))),
@@ -150,10 +154,10 @@ function dependenciesOf(judge: Judge, shape: Typed): { readonly lists: JsonObjec
 }
 
 /** The schemas that may apply to a property that is not listed: several if a pattern cannot be evaluated. */
-function unlisted(judge: Judge, shape: Typed, name: string): Shape[] {
+function unlisted(comparator: Comparator, shape: Typed, name: string): Shape[] {
   const possible: Shape[] = [];
-  for (const [pattern, schema] of membersOf(judge, shape, "patternProperties")) {
-    const matches = judge.matches(pattern, name);
+  for (const [pattern, schema] of membersOf(comparator, shape, "patternProperties")) {
+    const matches = comparator.matches(pattern, name);
     if (matches !== false) possible.push(shape.shapes.of(schema));
     if (matches === true) return possible;
   }
@@ -164,12 +168,12 @@ function restOfObject(shape: Typed): Shape {
   return shape.shapes.of(shape.keywords.get("additionalProperties") ?? unevaluated(shape, "unevaluatedProperties"));
 }
 
-function itemsOf(judge: Judge, shape: Typed): { readonly listed: readonly Shape[]; readonly rest: Shape } {
+function itemsOf(comparator: Comparator, shape: Typed): { readonly listed: readonly Shape[]; readonly rest: Shape } {
   const { keywords, draft, shapes } = shape;
   const items = keywords.get("items");
   const tuple = isJsonArray(items) ? items : draft >= 2020 ? keywords.get("prefixItems") : undefined;
   const listed = isJsonArray(tuple) ? tuple.map((item) => shapes.of(item)) : [];
-  judge.spend(listed.length);
+  comparator.spend(listed.length);
   const rest = isJsonArray(items) ? keywords.get("additionalItems") : items;
   return { listed, rest: shapes.of(rest ?? unevaluated(shape, "unevaluatedItems")) };
 }
@@ -178,15 +182,15 @@ function unevaluated({ keywords, draft }: Typed, keyword: string): Json {
   return draft < 2019 || IN_PLACE.some((other) => keywords.has(other)) ? true : (keywords.get(keyword) ?? true);
 }
 
-function membersOf(judge: Judge, { keywords }: Typed, keyword: string): JsonObject {
+function membersOf(comparator: Comparator, { keywords }: Typed, keyword: string): JsonObject {
   const members = keywords.get(keyword);
   if (!isJsonObject(members)) return NO_MEMBERS;
-  judge.spend(members.size);
+  comparator.spend(members.size);
   return members;
 }
 
-function namesOf(judge: Judge, list: Json | undefined): ReadonlySet<string> {
+function namesOf(comparator: Comparator, list: Json | undefined): ReadonlySet<string> {
   const names = isJsonArray(list) ? list : [];
-  judge.spend(names.length);
+  comparator.spend(names.length);
   return new Set(names.filter((name) => typeof name === "string"));
 }

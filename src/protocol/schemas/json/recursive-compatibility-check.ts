@@ -5,9 +5,9 @@
  */
 import { LinearRegex } from "../../security/linear-regex.js";
 import { SCHEMA_LIMITS, type Incompatibility } from "../schema-format-interface.js";
-import type { Finding, Judge } from "./compatibility-finding.js";
+import type { Finding, Comparator } from "./compatibility-finding.js";
 import { findingsOf } from "./compatibility-rules.js";
-import type { Shape } from "./normalized-shape.js";
+import type { Shape } from "./shape-normalizer.js";
 
 /** About a second of work. */
 const STEPS_MAX = 10_000_000;
@@ -57,7 +57,7 @@ function shortened(path: string): string {
   return path.length <= PATH_MAX_LENGTH ? path : `#/…${path.slice(-PATH_MAX_LENGTH / 2)}`;
 }
 
-class Comparison implements Judge {
+class Comparison implements Comparator {
   readonly #pairs = new Map<Shape, Map<Shape, Pair>>();
   readonly #patterns = new Map<string, LinearRegex | null>();
   /** The pairs being checked, innermost last. */
@@ -68,11 +68,11 @@ class Comparison implements Judge {
   /** Rechecks queued pairs until a fixed point is reached, and returns the final findings for `pair`. */
   settle(pair: Pair): readonly Finding[] {
     for (;;) {
-      const findings = this.#judge(pair);
+      const findings = this.#check(pair);
       if (this.#queue.size === 0) return findings;
       for (const queued of this.#queue) {
         this.#queue.delete(queued);
-        if (queued.isCompatible) this.#judge(queued);
+        if (queued.isCompatible) this.#check(queued);
       }
     }
   }
@@ -84,7 +84,7 @@ class Comparison implements Judge {
     if (pair !== undefined) return pair;
     this.spend(PAIR_STEPS);
     ofReader.set(writer, (pair = { reader, writer, isCompatible: true, relying: [] }));
-    if (this.#stack.length < STACK_MAX_PAIRS) this.#judge(pair);
+    if (this.#stack.length < STACK_MAX_PAIRS) this.#check(pair);
     else this.#queue.add(pair);
     return pair;
   }
@@ -111,7 +111,7 @@ class Comparison implements Judge {
     if ((this.#steps += steps) > STEPS_MAX) throw new TooComplex();
   }
 
-  #judge(pair: Pair): readonly Finding[] {
+  #check(pair: Pair): readonly Finding[] {
     this.#stack.push(pair);
     const findings = findingsOf(this, pair.reader, pair.writer);
     this.#stack.pop();

@@ -1,6 +1,6 @@
 /** Resolves `$ref` within a schema and its imports. URIs serve only as identifiers and are never fetched. */
 import { SchemaError } from "../schema-format-interface.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../lossless-json.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../parse-json.js";
 import { draftAt, draftOf, type Draft } from "./draft-versions.js";
 
 interface Scope {

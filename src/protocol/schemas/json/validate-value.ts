@@ -13,7 +13,7 @@ import {
   JsonNumber,
   type JsonObject,
   printJson,
-} from "../lossless-json.js";
+} from "../parse-json.js";
 import { canonicalNumber, compareNumbers, isMultiple } from "./exact-number-comparison.js";
 import type { JsonSchema } from "./json-schema.js";
 
@@ -25,7 +25,7 @@ const LISTED_MAX = 10;
 type Misfit = string | null;
 type Check = (schema: Json | undefined, value: Json, path: string) => Misfit;
 
-interface Place {
+interface ValidationContext {
   readonly schema: JsonObject;
   readonly path: string;
   readonly check: Check;
@@ -45,18 +45,18 @@ export function validatorOf({ root, references }: JsonSchema): (value: Json) => 
       if (schema === false) return `At ${path}: the schema does not allow any value`;
       if (!isJsonObject(schema)) return null;
       if (depth > DEPTH_MAX) throw new SchemaError(`At ${path}: schemas apply more than ${DEPTH_MAX} levels deep`);
-      const place = { schema, path, check: checkAt(depth + 1), matches };
+      const location = { schema, path, check: checkAt(depth + 1), matches };
       const [ref, draft] = [references.refOf(schema), references.draftOf(schema)];
-      const ofTarget = ref === undefined ? null : place.check(references.resolve(schema, ref), value, path);
+      const ofTarget = ref === undefined ? null : location.check(references.resolve(schema, ref), value, path);
       if (ofTarget !== null || (ref !== undefined && draft < 2019)) return ofTarget;
-      const expected = expectation(place, value);
+      const expected = expectation(location, value);
       if (expected !== null) return `At ${path}: expected ${expected}, found ${describeJson(value)}`;
       const inner = isJsonObject(value)
-        ? inObject(place, value)
+        ? inObject(location, value)
         : isJsonArray(value)
-          ? inArray(place, value, draft)
+          ? inArray(location, value, draft)
           : null;
-      return inner ?? combined(place, value);
+      return inner ?? combined(location, value);
     };
   return (value) => {
     const misfit = checkAt(0)(root, value, "$");
@@ -65,7 +65,7 @@ export function validatorOf({ root, references }: JsonSchema): (value: Json) => 
 }
 
 /** Checks the value itself, but not its children. Returns a description of the expected value, or null if valid. */
-function expectation({ schema, matches }: Place, value: Json): string | null {
+function expectation({ schema, matches }: ValidationContext, value: Json): string | null {
   const [type, allowed, constant, pattern] = ["type", "enum", "const", "pattern"].map((key) => schema.get(key));
   const types = listOf(type).filter((name) => typeof name === "string");
   if (types.length > 0 && !types.some((name) => hasType(value, name))) return types.join(" or ");
@@ -104,7 +104,7 @@ function ofCount(schema: JsonObject, keyword: string, count: number, what: strin
   return count < min ? `at least ${min} ${what}` : count > max ? `at most ${max} ${what}` : null;
 }
 
-function inObject({ schema, path, check, matches }: Place, value: JsonObject): Misfit {
+function inObject({ schema, path, check, matches }: ValidationContext, value: JsonObject): Misfit {
   const lacking = (names: Json | undefined): Misfit => {
     const name = listOf(names).find((required) => typeof required === "string" && !value.has(required));
     return name === undefined ? null : `At ${path}: the field ${describeJson(name)} is missing`;
@@ -128,7 +128,7 @@ function inObject({ schema, path, check, matches }: Place, value: JsonObject): M
   return firstOf(value, ofField) ?? lacking(schema.get("required"));
 }
 
-function inArray({ schema, path, check }: Place, value: readonly Json[], draft: number): Misfit {
+function inArray({ schema, path, check }: ValidationContext, value: readonly Json[], draft: number): Misfit {
   const items = schema.get("items");
   const prefix = isJsonArray(items) ? items : draft >= 2020 ? listOf(schema.get("prefixItems")) : [];
   const rest = isJsonArray(items) ? schema.get("additionalItems") : items;
@@ -142,7 +142,7 @@ function inArray({ schema, path, check }: Place, value: readonly Json[], draft: 
   return expected === null ? null : `At ${path}: expected ${expected}, found ${count}`;
 }
 
-function combined({ schema, path, check }: Place, value: Json): Misfit {
+function combined({ schema, path, check }: ValidationContext, value: Json): Misfit {
   const apply = (inner: Json | undefined) => check(inner, value, path);
   for (const keyword of ["anyOf", "oneOf"]) {
     const misfits = listOf(schema.get(keyword)).map(apply);

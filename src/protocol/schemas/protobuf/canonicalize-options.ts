@@ -16,7 +16,7 @@ import {
   type Entry,
   type Scalar,
   type Value,
-} from "./dynamic-message-codec.js";
+} from "./message-value.js";
 
 export interface OptionScope {
   readonly symbols: Symbols;

@@ -2,11 +2,11 @@
 
 import { hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf } from "../lossless-conversions.js";
 import { type EncodeOptions, SchemaError } from "../schema-format-interface.js";
-import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
+import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../parse-json.js";
 import { messageOfUrl } from "./load-with-imports.js";
 import { mapOf, type Field, type FieldType, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
+import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./message-value.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
 import { decimalFields, flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-type-validation.js";
 import { checkDepth } from "./wire.js";
@@ -26,15 +26,15 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
     const message = new MessageValue(type);
     const given = new Set<Field>();
     for (const [key, value] of isAny(type) && plain.has("@type") ? packAny(plain, path, depth) : plain) {
-      const place = path === "" ? key : `${path}.${key}`;
+      const location = path === "" ? key : `${path}.${key}`;
       const field = type.fieldsByKey.get(key) ?? extensionNamed(type, key);
-      if (field === undefined) throw invalid(place, `${type.fullName} has no such field`);
-      if (given.has(field)) throw invalid(place, `${field.name} is already set`);
+      if (field === undefined) throw invalid(location, `${type.fullName} has no such field`);
+      if (given.has(field)) throw invalid(location, `${field.name} is already set`);
       given.add(field);
       if (value === null && !takesNull(field)) continue;
       const other = message.occupant(field);
-      if (other !== undefined) throw invalid(place, `${other.name} is already set`);
-      for (const item of readField(field, value, place, depth)) message.add(field, item);
+      if (other !== undefined) throw invalid(location, `${other.name} is already set`);
+      for (const item of readField(field, value, location, depth)) message.add(field, item);
     }
     const missing = type.fields.find((field) => field.label === "required" && message.occupant(field) === undefined);
     if (missing !== undefined) throw invalid(path, `the required field ${missing.name} is missing`);

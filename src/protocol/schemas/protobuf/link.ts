@@ -121,25 +121,25 @@ class Linker {
     field.typeName = `.${type.fullName}`;
   }
 
-  #messageName(name: string, scope: string, place: string): string {
-    const found = this.#findType(name, scope, place);
-    if (found?.kind === "enum") this.#reject(place, `${name} is not a message`);
+  #messageName(name: string, scope: string, location: string): string {
+    const found = this.#findType(name, scope, location);
+    if (found?.kind === "enum") this.#reject(location, `${name} is not a message`);
     return found?.kind === "message" ? `.${found.message.fullName}` : name;
   }
 
-  #findType(name: string, scope: string, place: string): Definition | undefined {
+  #findType(name: string, scope: string, location: string): Definition | undefined {
     const { symbols, isVisible, missing } = this.#linking;
     if (name.length > MAX_FULL_NAME_LENGTH + 1 || !name.replace(/^\./, "").split(".").every(isIdentifier))
-      throw invalid(place, `${JSON.stringify(name.slice(0, 60))} is not the name of a type`);
+      throw invalid(location, `${JSON.stringify(name.slice(0, 60))} is not the name of a type`);
     const found = symbols.resolve(name, scope, "type", isVisible);
     if (found?.kind === "message" || found?.kind === "enum") return found;
     const hidden = symbols.resolve(name, scope, "type", () => true);
     if (hidden?.kind === "message" || hidden?.kind === "enum") {
-      this.#reject(place, `the type ${name} is declared in a file that is not imported`);
+      this.#reject(location, `the type ${name} is declared in a file that is not imported`);
       return hidden;
     }
     const advice = missing.length === 0 ? "" : `; the schema has no reference for the import ${missing[0]}`;
-    this.#reject(place, `the type ${name} is not declared${advice}`);
+    this.#reject(location, `the type ${name} is not declared${advice}`);
     return undefined;
   }
 
@@ -176,21 +176,21 @@ class Linker {
       const scope = fullNameOf(this.#file.package, service);
       this.#options(service.options, "ServiceOptions", scope);
       for (const method of service.methods) {
-        const place = fullNameOf(scope, method);
+        const location = fullNameOf(scope, method);
         for (const side of [method.input, method.output])
-          side.typeName = this.#messageName(side.typeName, scope, place);
-        this.#options(method.options, "MethodOptions", place);
+          side.typeName = this.#messageName(side.typeName, scope, location);
+        this.#options(method.options, "MethodOptions", location);
       }
     }
   }
 
-  /** @param place the full name of the declaration with the options; names resolve from its enclosing scope */
-  #options(options: Options, typeName: string, place: string): void {
+  /** @param location the full name of the declaration with the options; names resolve from its enclosing scope */
+  #options(options: Options, typeName: string, location: string): void {
     if (options.list.length + options.bytes.length === 0 || this.#interpreted.has(options)) return;
     this.#interpreted.add(options);
     const { symbols, isVisible, optionsType } = this.#linking;
-    const scope = place.slice(0, Math.max(0, place.lastIndexOf(".")));
-    const reject = (reason: string) => this.#reject(place, reason);
+    const scope = location.slice(0, Math.max(0, location.lastIndexOf(".")));
+    const reject = (reason: string) => this.#reject(location, reason);
     interpretOptions(options, optionsType(typeName), { symbols, isVisible, scope, reject });
   }
 
@@ -203,8 +203,8 @@ class Linker {
     return copy.list;
   }
 
-  readonly #reject: Reject = (place, reason) => {
-    if (this.#linking.how === "strict") throw invalid(place, reason);
+  readonly #reject: Reject = (location, reason) => {
+    if (this.#linking.how === "strict") throw invalid(location, reason);
   };
 }
 
@@ -217,6 +217,6 @@ function fullNameOf(scope: string, { name }: { readonly name: string }): string 
   return fullName;
 }
 
-function invalid(place: string, reason: string): SchemaError {
-  return new SchemaError(`Invalid Protobuf at ${place}: ${reason}`);
+function invalid(location: string, reason: string): SchemaError {
+  return new SchemaError(`Invalid Protobuf at ${location}: ${reason}`);
 }

@@ -1,13 +1,13 @@
 /** The codec for the payload after a record's schema id: the message index path, followed by the message. */
 
 import { SCHEMA_LIMITS, SchemaError, type DecodeOptions, type RecordCodec } from "../schema-format-interface.js";
-import { parseJson, printJson } from "../lossless-json.js";
+import { parseJson, printJson } from "../parse-json.js";
 import { fromJson } from "./from-json.js";
 import type { ProtobufSchema } from "./load-with-imports.js";
 import { fileOfRecords, hasIndexedEntries, messageAt, pathTo, readPath, writePath } from "./message-index.js";
 import { allMessages, type Message, type ProtoFile } from "./model.js";
 import { toJson } from "./to-json.js";
-import { readMessage, writeMessage } from "./dynamic-message-codec.js";
+import { readMessage, writeMessage } from "./message-value.js";
 import { WireReader } from "./wire.js";
 
 export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCodec {

@@ -7,7 +7,7 @@ import { allMessages, MAX_FIELD_NUMBER, qualify } from "./model.js";
 import type { Container, Declaration, Enum, Field, Message, ProtoFile, Range, Reserving } from "./model.js";
 
 /** Called with the location and description of each error. */
-export type Reject = (place: string, reason: string) => void;
+export type Reject = (location: string, reason: string) => void;
 
 const KEPT_BY_PROTOBUF: Range = { first: 19_000, last: 19_999 };
 
@@ -61,9 +61,9 @@ function checkReserved(
   const ranges = owner.reservedRanges.toSorted((a, b) => b.first - a.first);
   for (const { name, number } of members.toSorted((a, b) => a.number - b.number)) {
     while ((ranges.at(-1)?.last ?? Infinity) < number) ranges.pop();
-    const place = qualify(owner.fullName, name);
-    if ((ranges.at(-1)?.first ?? Infinity) <= number) reject(place, `the number ${number} is reserved`);
-    if (names.has(name)) reject(place, "the name is reserved");
+    const location = qualify(owner.fullName, name);
+    if ((ranges.at(-1)?.first ?? Infinity) <= number) reject(location, `the number ${number} is reserved`);
+    if (names.has(name)) reject(location, "the name is reserved");
   }
 }
 

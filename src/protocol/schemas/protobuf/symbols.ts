@@ -1,7 +1,7 @@
 /** The symbol table of a schema and its imports, with Protobuf's scoped name resolution. */
 
 import { qualify, type Enum, type Field, type Message, type ProtoFile } from "./model.js";
-import type { ExtensionFinder } from "./dynamic-message-codec.js";
+import type { ExtensionFinder } from "./message-value.js";
 
 export type Definition =
   | { readonly kind: "package" }

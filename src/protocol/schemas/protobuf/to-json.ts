@@ -2,11 +2,11 @@
 
 import { hasReplacedBytes, NOT_UTF8 } from "../lossless-conversions.js";
 import { type DecodeOptions, SchemaError } from "../schema-format-interface.js";
-import { isJsonObject, JsonNumber, type Json } from "../lossless-json.js";
+import { isJsonObject, JsonNumber, type Json } from "../parse-json.js";
 import { messageOfUrl } from "./load-with-imports.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { floatText, hasPresence, MessageValue, readMessage, type Scalar, type Value } from "./dynamic-message-codec.js";
+import { floatText, hasPresence, MessageValue, readMessage, type Scalar, type Value } from "./message-value.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
 import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-type-validation.js";
 import { bufferOf, utf8 } from "./wire.js";

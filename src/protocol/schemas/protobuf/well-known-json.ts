@@ -5,7 +5,7 @@
  * @see https://protobuf.dev/programming-guides/json/
  */
 
-import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
+import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../parse-json.js";
 import { defaultJsonName, type Message } from "./model.js";
 
 export interface SpecialForm {

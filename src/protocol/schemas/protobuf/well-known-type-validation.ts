@@ -9,9 +9,9 @@ import {
   toTwosComplement,
   wrongUnit,
 } from "../lossless-conversions.js";
-import { type Json, JsonNumber, type JsonObject } from "../lossless-json.js";
+import { type Json, JsonNumber, type JsonObject } from "../parse-json.js";
 import type { Field, Literal, Message } from "./model.js";
-import type { MessageValue } from "./dynamic-message-codec.js";
+import type { MessageValue } from "./message-value.js";
 import { SECONDS, shapeOf } from "./well-known-json.js";
 import { utf8 } from "./wire.js";
 

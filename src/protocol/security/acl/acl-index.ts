@@ -19,7 +19,7 @@ export interface AclRequest {
 }
 
 /** "unruled": no ACL applies to the resource. */
-export type Verdict = "allowed" | "denied" | "unruled";
+export type AclDecision = "allowed" | "denied" | "unruled";
 
 interface Ruled {
   readonly resource: Resource;
@@ -58,17 +58,17 @@ export class AclIndex {
   }
 
   /** Deny wins over allow. */
-  judge(who: AclRequest, operation: Operation, type: ResourceType, name: string): Verdict {
-    let verdict: Verdict = "unruled";
+  evaluate(who: AclRequest, operation: Operation, type: ResourceType, name: string): AclDecision {
+    let decision: AclDecision = "unruled";
     for (const ruled of this.#speakingOf(type, name)) {
-      if (verdict === "unruled") verdict = "denied"; // denied unless an entry allows the operation
+      if (decision === "unruled") decision = "denied"; // denied unless an entry allows the operation
       for (const entry of concerning(ruled, who)) {
         if (!covers(entry, operation)) continue;
         if (entry.permission === "deny") return "denied";
-        verdict = "allowed";
+        decision = "allowed";
       }
     }
-    return verdict;
+    return decision;
   }
 
   /**

@@ -14,7 +14,7 @@ import {
   ITERATIONS,
   saltFrom,
 } from "../scram.js";
-import type { KnownCredential } from "./scram-server.js";
+import type { KnownCredential } from "./scram-exchange.js";
 import type { SaslServerOptions } from "./server-options.js";
 
 /** Returns a user's settings from the metadata, which contain `SCRAM-SHA-256`, `SCRAM-SHA-512` and quotas. */
@@ -29,7 +29,7 @@ export const SALT_SECRET = "salt-secret";
 /** Each rotation of the password adds credentials to the cache. */
 const CACHED_MAX = 32;
 
-export class Users {
+export class CredentialLookup {
   /** The administrator's credentials by mechanism, salt and password, so that each is hashed once. */
   readonly #administrator = new Map<string, KnownCredential>();
 

@@ -1,5 +1,5 @@
 /** Validates the claims of a token (JWT, RFC 7519, 4.1) as Kafka's validator does. */
-import { NAME_MAX_LENGTH, type Verdict } from "./server-mechanism-interface.js";
+import { NAME_MAX_LENGTH, type AuthenticationResult } from "./server-mechanism-interface.js";
 import { member } from "./jwks.js";
 import type { ClaimRules } from "./server-options.js";
 
@@ -7,7 +7,7 @@ import type { ClaimRules } from "./server-options.js";
 const TEXTS: readonly string[] = ["iss", "sub", "jti"];
 
 /** @param nowMs the wall-clock time */
-export function validateClaims(claims: object, rules: ClaimRules, nowMs: number): Verdict {
+export function validateClaims(claims: object, rules: ClaimRules, nowMs: number): AuthenticationResult {
   const reason = timeFault(claims, rules.clockSkewMs, nowMs) ?? contentFault(claims, rules);
   if (reason !== null) return { ok: false, reason };
   const user = claim(claims, rules.subjectClaim);

@@ -2,7 +2,7 @@
 import { verify, type KeyObject } from "node:crypto";
 import { member, parseObject, type TokenKey } from "./jwks.js";
 import { validateClaims } from "./jwt-claims.js";
-import type { Verdict } from "./server-mechanism-interface.js";
+import type { AuthenticationResult } from "./server-mechanism-interface.js";
 import type { ClaimRules } from "./server-options.js";
 
 interface Algorithm {
@@ -83,7 +83,7 @@ export function validateToken(
   keys: readonly TokenKey[],
   rules: ClaimRules,
   nowMs: number,
-): Verdict {
+): AuthenticationResult {
   if (keys.length === 0) return wrong("the token's signing key was not found at sasl.oauthbearer.jwks.endpoint.url");
   if (!keys.some(({ key }) => isSigned(token, key))) return wrong("the token's signature is invalid");
   const claims = parseObject(decoded(token.payload).toString("utf8"));
@@ -113,6 +113,6 @@ function decoded(part: string): Buffer {
   return Buffer.from(part, "base64url");
 }
 
-function wrong(reason: string): Verdict {
+function wrong(reason: string): AuthenticationResult {
   return { ok: false, reason };
 }

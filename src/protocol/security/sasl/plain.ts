@@ -6,7 +6,7 @@ import {
   textOf,
   type Exchange,
   type Step,
-  type Verdict,
+  type AuthenticationResult,
 } from "./server-mechanism-interface.js";
 
 /** Bounds the cost of hashing. */
@@ -39,11 +39,11 @@ export class PlainExchange implements Exchange {
     return { do: "check-password", user, password };
   }
 
-  judged(verdict: Verdict): Step {
-    if (!verdict.ok) return reject(verdict.reason, this.#user, WRONG);
+  onVerified(result: AuthenticationResult): Step {
+    if (!result.ok) return reject(result.reason, this.#user, WRONG);
     if (this.#actsForOther)
       return reject("authorization id differs from the user", this.#user, `Authentication failed: ${OTHER_ID}`);
-    return { do: "accept", user: verdict.user, token: NOTHING, untilMs: verdict.untilMs };
+    return { do: "accept", user: result.user, token: NOTHING, untilMs: result.untilMs };
   }
 }
 

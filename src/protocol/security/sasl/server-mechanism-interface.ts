@@ -7,7 +7,7 @@
 export interface Exchange {
   take(token: Uint8Array): Step;
   /** Receives the result of the requested password or token check. */
-  judged(verdict: Verdict): Step;
+  onVerified(result: AuthenticationResult): Step;
 }
 
 export type Step =
@@ -44,7 +44,7 @@ export interface Rejected {
   readonly clientMessage: string | null;
 }
 
-export type Verdict =
+export type AuthenticationResult =
   | { readonly ok: true; readonly user: string; readonly untilMs: number | null }
   | { readonly ok: false; readonly reason: string };
 

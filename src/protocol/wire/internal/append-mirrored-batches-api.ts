@@ -3,7 +3,7 @@
  * end offset is as the client expects. It is not listed in ApiVersions, and a broker that does not support it closes
  * the connection.
  */
-import { array, defaults, int16, int32, int64, nullable, records, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, records, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 const APPEND_COPIED = { key: 31_001, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * Kontiki APIs for `kontiki backup` and `restore`. They are not listed in ApiVersions, and a broker that does not
  * support them closes the connection.
  */
-import { array, defaults, int16, int32, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, string, struct } from "../message.js";
 
 const outcome = { throttleTimeMs: int32(), errorCode: int16(), errorMessage: defaults(null, nullable(string())) };
 

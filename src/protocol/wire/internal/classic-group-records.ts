@@ -2,7 +2,7 @@
  * Records of `__consumer_offsets` that hold a classic group with its members, key type 2. Kafka 4.3 writes values of
  * version 3.
  */
-import { array, bytes, data, defaults, ignorable, int32, int64, nullable, since, string, struct } from "../message-declaration-dsl.js";
+import { array, bytes, data, defaults, ignorable, int32, int64, nullable, since, string, struct } from "../message.js";
 
 export const GroupMetadataKey = data({ versions: [0, 0], flexibleSince: null }, {
   group: string(),

@@ -3,7 +3,7 @@
  * 3 and 6 per group, of types 5, 7 and 8 per member, and of type 16 per regular expression. Kafka before 4.1 also wrote
  * type 4, which is deleted with a tombstone.
  */
-import { array, bytes, data, defaults, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bytes, data, defaults, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 const ofGroup = { groupId: string() };
 const ofMember = { groupId: string(), memberId: string() };

@@ -2,7 +2,7 @@
  * The subscriptions and assignments in JoinGroup and SyncGroup. Each is prefixed with an int16 version (see
  * version-prefix.ts). Unknown newer versions are read as the latest known version.
  */
-import { array, bytes, data, defaults, ignorable, int32, nullable, since, string, struct } from "../message-declaration-dsl.js";
+import { array, bytes, data, defaults, ignorable, int32, nullable, since, string, struct } from "../message.js";
 
 export const ConsumerProtocolSubscription = data({ versions: [0, 3], flexibleSince: null }, {
   topics: array(string()),

@@ -3,7 +3,7 @@
  * to compute even with 100,000 partitions, and one hour of history. It is not listed in ApiVersions, and a broker that
  * does not support it closes the connection.
  */
-import { array, bool, defaults, float64, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, float64, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const DESCRIBE_ACTIVITY = { key: 31_032, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * DescribeEvents, a Kontiki API: the event history of nodes and partitions, with causes. It is not listed in
  * ApiVersions.
  */
-import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../message-declaration-dsl.js";
+import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../message.js";
 
 const DESCRIBE_EVENTS = { key: 31_030, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * DescribeHeld, a Kontiki API for `kontiki groups describe`: a share group's in-flight records in the partitions that
  * one broker leads. It is not listed in ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 const DESCRIBE_HELD = { key: 31_020, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * DescribeMetrics, a Kontiki API for `kontiki bundle`: one node's version and metrics, without using its HTTP port. It
  * is not listed in ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const DESCRIBE_METRICS = { key: 31_014, versions: [0, 0], flexibleSince: null } as const;
 

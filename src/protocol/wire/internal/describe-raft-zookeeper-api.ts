@@ -3,7 +3,7 @@
  * or a broker's view of ZooKeeper. It is not listed in ApiVersions, and a broker that does not support it closes the
  * connection.
  */
-import { bool, bytes, defaults, int16, int32, nullable, request, response, string } from "../message-declaration-dsl.js";
+import { bool, bytes, defaults, int16, int32, nullable, request, response, string } from "../message.js";
 
 const DESCRIBE_COORDINATION = { key: 31_013, versions: [0, 0], flexibleSince: null } as const;
 

@@ -5,7 +5,7 @@
  * protocol/reports/rebalance-history-types.ts documents the fields. Times and durations are in milliseconds, and -1
  * means null.
  */
-import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const DESCRIBE_REBALANCES = { key: 31_031, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * DescribeReplication, a Kontiki API: stalled partitions, and the progress of followers that are catching up. It is not
  * listed in ApiVersions. Clients send it only if the broker's ApiVersions response sets `hasReplicationReport`.
  */
-import { array, float64, int32, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, float64, int32, request, response, string, struct, type Infer } from "../message.js";
 
 const DESCRIBE_REPLICATION = { key: 31_033, versions: [0, 0], flexibleSince: null } as const;
 

@@ -4,7 +4,7 @@
  *
  *   DescribeTier v1  the records that are not in the bucket; requires `tierReportVersion` in ApiVersions
  */
-import { array, defaults, float64, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, float64, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, type Infer } from "../message.js";
 
 const DESCRIBE_TIER = { key: 31_034, versions: [0, 1], flexibleSince: null } as const;
 const CHECK_BUCKET = { key: 31_035, versions: [0, 0], flexibleSince: null } as const;

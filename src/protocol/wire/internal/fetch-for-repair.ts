@@ -2,7 +2,7 @@
  * FetchForRepair, a Kontiki API between brokers: reads from any replica, whatever its role, to repair another one. It
  * is not listed in ApiVersions, and is sent only to brokers that support feature level 8.
  */
-import { bool, int16, int32, int64, nullable, records, request, response, uuid, type Infer } from "../message-declaration-dsl.js";
+import { bool, int16, int32, int64, nullable, records, request, response, uuid, type Infer } from "../message.js";
 
 const FETCH_FOR_REPAIR = { key: 31_060, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * GiveUpPartition, a Kontiki API for `kontiki topics give-up`, which accepts data loss to make a partition available
  * again. It is not listed in ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, bool, defaults, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const GIVE_UP_PARTITION = { key: 31_005, versions: [0, 0], flexibleSince: null } as const;
 

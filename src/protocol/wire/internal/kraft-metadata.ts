@@ -1,5 +1,5 @@
 /** The `__cluster_metadata` records needed for an in-place migration from Kafka. Running nodes never use them. */
-import { array, bool, bytes, data, defaults, float64, int16, int32, int64, int8, nullable, since, string, struct, tagged, uint16, uuid } from "../message-declaration-dsl.js";
+import { array, bool, bytes, data, defaults, float64, int16, int32, int64, int8, nullable, since, string, struct, tagged, uint16, uuid } from "../message.js";
 
 const V0 = { versions: [0, 0], flexibleSince: 0 } as const;
 /** A list of broker ids, or null if the record leaves the list unchanged. */

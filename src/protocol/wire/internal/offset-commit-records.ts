@@ -3,7 +3,7 @@
  * has the same layout. Kafka 4.3 writes values of version 4, and of version 1 if an old client has set a retention
  * time.
  */
-import { between, data, defaults, ignorable, int32, int64, since, string, tagged, uuid } from "../message-declaration-dsl.js";
+import { between, data, defaults, ignorable, int32, int64, since, string, tagged, uuid } from "../message.js";
 
 export const OffsetCommitKey = data({ versions: [0, 0], flexibleSince: null }, {
   group: string(),

@@ -1,5 +1,5 @@
 /** The schema of `<offset>.snapshot` in a partition directory, after the int16 version (see version-prefix.ts). */
-import { array, data, int16, int32, int64, struct, uint32 } from "../message-declaration-dsl.js";
+import { array, data, int16, int32, int64, struct, uint32 } from "../message.js";
 
 export const ProducerSnapshot = data({ versions: [1, 1], flexibleSince: null }, {
   crc: uint32(), // CRC-32C of the rest

@@ -2,7 +2,7 @@
  * ReplaceLogDir, a Kontiki API: makes a broker use an empty disk that has replaced a failed disk. It is not listed in
  * ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, defaults, int16, int32, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, string, struct } from "../message.js";
 
 const REPLACE_LOG_DIR = { key: 31_002, versions: [0, 0], flexibleSince: null } as const;
 

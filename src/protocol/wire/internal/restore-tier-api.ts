@@ -2,7 +2,7 @@
  * RestoreTier, a Kontiki API for `kontiki tier`, which uses the broker's access to the bucket. It is not listed in
  * ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const RESTORE_TIER = { key: 31_006, versions: [0, 0], flexibleSince: null } as const;
 

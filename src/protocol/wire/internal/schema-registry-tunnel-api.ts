@@ -3,7 +3,7 @@
  * that does not support it closes the connection. Clients therefore first check the `registry` field of the ApiVersions
  * response.
  */
-import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const CALL_REGISTRY = { key: 31_050, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * Records of `__consumer_offsets` that hold a share group (KIP-932): key types 10 to 15. Its progress is in
  * share-state-records.ts.
  */
-import { array, data, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, data, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 const ofGroup = { groupId: string() };
 const ofMember = { groupId: string(), memberId: string() };

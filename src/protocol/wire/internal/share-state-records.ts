@@ -2,7 +2,7 @@
  * Records of `__share_group_state` (KIP-932). Key type 0 is a snapshot of a share partition's state. Key type 1 is an
  * update to the snapshot with the same `snapshotEpoch`.
  */
-import { array, data, defaults, int32, int64, string, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, data, defaults, int32, int64, string, tagged, uuid, type Infer } from "../message.js";
 import { stateBatch } from "../messages/84-read-share-group-state.js";
 import { givenUpField } from "./undeliverable-share-record-counts.js";
 

@@ -1,5 +1,5 @@
 /** Records of `__consumer_offsets` that hold a streams group (KIP-1071): key types 17, and 19 to 23. */
-import { array, data, defaults, ignorable, int16, int32, int64, int8, nullable, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, data, defaults, ignorable, int16, int32, int64, int8, nullable, string, struct, tagged, type Infer } from "../message.js";
 import { endpoint, keyValue, taskIds, topicInfo } from "../messages/88-streams-group-heartbeat.js";
 
 const ofGroup = { groupId: string() };

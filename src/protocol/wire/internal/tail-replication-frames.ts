@@ -7,7 +7,7 @@
  * A slot is a number that the follower assigns to one partition in one leader epoch, and never reuses. Offsets are
  * encoded as doubles, which represent them exactly.
  */
-import { array, data, float64, int32, int64, records, since, struct, uuid, type Infer, type Input, type Message } from "../message-declaration-dsl.js";
+import { array, data, float64, int32, int64, records, since, struct, uuid, type Infer, type Input, type Message } from "../message.js";
 import { Reader } from "../reader.js";
 import { Writer } from "../writer.js";
 
@@ -41,7 +41,7 @@ export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: n
     maxBytes: int32(),
   })),
   synced: array(struct({ slot: int32(), end: float64() })),
-  // Replaces the previous grant (broker/replication/push-flow-control-window.ts).
+  // Replaces the previous grant (broker/replication/push-window.ts).
   windowBytes: since(WINDOW_VERSION, int32()),
 });
 export type TailReport = Infer<typeof TailReport>;

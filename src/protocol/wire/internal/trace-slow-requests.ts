@@ -3,7 +3,7 @@
  * Its key is far above Kafka's, and is not listed in ApiVersions because some clients index arrays by API key. A broker
  * that does not support it closes the connection, as for any unknown key.
  */
-import { array, bool, defaults, float64, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, float64, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const TRACE_SLOW = { key: 31_000, versions: [0, 0], flexibleSince: null } as const;
 

@@ -2,7 +2,7 @@
  * Records of `__transaction_state`, key type 0: the state of a transactional id. A value of version 1 needs
  * transaction.version 1 or above.
  */
-import { array, data, defaults, int16, int32, int64, int8, nullable, since, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, data, defaults, int16, int32, int64, int8, nullable, since, string, struct, tagged, type Infer } from "../message.js";
 
 export const TransactionLogKey = data({ versions: [0, 0], flexibleSince: null }, {
   transactionalId: string(),

@@ -5,7 +5,7 @@
  * DismissGivenUp, a Kontiki API for `kontiki dead-letters`, marks such records as handled. It is not listed in
  * ApiVersions, and a broker that does not support it closes the connection.
  */
-import { array, defaults, int16, int32, int64, nullable, OWN_TAGS, request, response, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, OWN_TAGS, request, response, string, struct, tagged, type Infer } from "../message.js";
 
 /** All fields only increase, so reports can be merged in any order by taking the maximum. */
 export interface GivenUp {

@@ -2,7 +2,7 @@
  * The int16 prefix that selects the schema of an internal topic's record: the record type for a key, and the version
  * for a value. Consumer subscriptions and assignments also have a version prefix.
  */
-import { joined, ProtocolError, Reader, Writer, type Message } from "../message-declaration-dsl.js";
+import { joined, ProtocolError, Reader, Writer, type Message } from "../message.js";
 
 /** Key types of `__consumer_offsets`. */
 export const OFFSET_COMMIT_KEY = 1;

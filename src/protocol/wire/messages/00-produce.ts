@@ -14,7 +14,7 @@
  *   v12 adds partitions to transactions implicitly (KIP-890)
  *   v13 topics by id (KIP-516)
  */
-import { array, between, defaults, ignorable, int16, int32, int64, nullable, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, between, defaults, ignorable, int16, int32, int64, nullable, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message.js";
 import { currentLeader, nodeEndpoints } from "./01-fetch.js";
 
 export const ProduceRequest = request({ key: 0, versions: [3, 13], flexibleSince: 9 }, {

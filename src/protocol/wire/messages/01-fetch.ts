@@ -17,7 +17,7 @@
  *   v17 directory id of a quorum's replica (KIP-853)
  *   v18 the follower's high watermark (KIP-1166)
  */
-import { array, between, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, between, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 export const FetchRequest = request({ key: 1, versions: [4, 18], flexibleSince: 12 }, {
   clusterId: ignorable(since(12, tagged(0, defaults(null, nullable(string()))))), // set among controllers only

@@ -13,7 +13,7 @@
  *   v10 a timeout, for tiered storage (KIP-1075)
  *   v11 timestamp -6: the first offset not yet tiered (KIP-1023)
  */
-import { array, defaults, ignorable, int16, int32, int64, int8, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int64, int8, request, response, since, string, struct, type Infer } from "../message.js";
 
 export const ListOffsetsRequest = request({ key: 2, versions: [1, 11], flexibleSince: 6 }, {
   replicaId: int32(), // -1: a consumer

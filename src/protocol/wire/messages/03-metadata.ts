@@ -16,7 +16,7 @@
  *   v12 topics by id alone (KIP-516)
  *   v13 an error for the whole response (KIP-1102)
  */
-import { array, between, bool, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, between, bool, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, uuid, type Infer } from "../message.js";
 
 export const MetadataRequest = request({ key: 3, versions: [0, 13], flexibleSince: 9 }, {
   topics: nullableSince(1, array(struct({ // null: all

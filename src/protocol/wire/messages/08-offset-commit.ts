@@ -11,7 +11,7 @@
  *   v9  members of the consumer protocol (KIP-848)
  *   v10 topics by id (KIP-848)
  */
-import { array, between, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid } from "../message-declaration-dsl.js";
+import { array, between, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid } from "../message.js";
 
 export const OffsetCommitRequest = request({ key: 8, versions: [2, 10], flexibleSince: 8 }, {
   groupId: string(),

@@ -12,7 +12,7 @@
  *   v9  members of the consumer protocol (KIP-848)
  *   v10 topics by id (KIP-848)
  */
-import { array, between, bool, defaults, ignorable, int16, int32, int64, nullable, nullableSince, request, response, since, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, between, bool, defaults, ignorable, int16, int32, int64, nullable, nullableSince, request, response, since, string, struct, uuid, type Infer } from "../message.js";
 
 export const OffsetFetchRequest = request({ key: 9, versions: [1, 10], flexibleSince: 6 }, {
   groupId: between(0, 7, string()),

@@ -8,7 +8,7 @@
  *   v5  TRANSACTION_ABORTABLE (KIP-890)
  *   v6  share groups (KIP-932)
  */
-import { array, between, ignorable, int16, int32, int8, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, between, ignorable, int16, int32, int8, nullable, request, response, since, string, struct } from "../message.js";
 
 export const FindCoordinatorRequest = request({ key: 10, versions: [0, 6], flexibleSince: 3 }, {
   key: between(0, 3, string()),

@@ -11,7 +11,7 @@
  *   v8  a reason (KIP-800)
  *   v9  the leader may have to skip the assignment (KIP-814)
  */
-import { array, bool, bytes, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, bytes, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, type Infer } from "../message.js";
 
 export const JoinGroupRequest = request({ key: 11, versions: [0, 9], flexibleSince: 6 }, {
   groupId: string(),

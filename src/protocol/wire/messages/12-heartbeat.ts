@@ -6,7 +6,7 @@
  *   v3  static members (KIP-345)
  *   v4  flexible
  */
-import { defaults, ignorable, int16, int32, nullable, request, response, since, string } from "../message-declaration-dsl.js";
+import { defaults, ignorable, int16, int32, nullable, request, response, since, string } from "../message.js";
 
 export const HeartbeatRequest = request({ key: 12, versions: [0, 4], flexibleSince: 4 }, {
   groupId: string(),

@@ -7,7 +7,7 @@
  *   v4  flexible
  *   v5  reasons (KIP-800)
  */
-import { array, between, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, between, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message.js";
 
 export const LeaveGroupRequest = request({ key: 13, versions: [0, 5], flexibleSince: 4 }, {
   groupId: string(),

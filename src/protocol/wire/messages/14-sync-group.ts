@@ -7,7 +7,7 @@
  *   v4  flexible
  *   v5  protocol type and name are checked (KIP-559)
  */
-import { array, bytes, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, bytes, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message.js";
 
 export const SyncGroupRequest = request({ key: 14, versions: [0, 5], flexibleSince: 4 }, {
   groupId: string(),

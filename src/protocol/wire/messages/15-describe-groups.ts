@@ -8,7 +8,7 @@
  *   v5  flexible
  *   v6  a message, and GROUP_ID_NOT_FOUND for missing groups (KIP-1043)
  */
-import { array, bool, bytes, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, bytes, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message.js";
 
 export const DescribeGroupsRequest = request({ key: 15, versions: [0, 6], flexibleSince: 5 }, {
   groups: array(string()),

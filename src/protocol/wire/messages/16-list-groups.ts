@@ -7,7 +7,7 @@
  *   v4  by state (KIP-518)
  *   v5  by type (KIP-848)
  */
-import { array, ignorable, int16, int32, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, ignorable, int16, int32, request, response, since, string, struct } from "../message.js";
 
 export const ListGroupsRequest = request({ key: 16, versions: [0, 5], flexibleSince: 3 }, {
   statesFilter: since(4, array(string())), // empty: all

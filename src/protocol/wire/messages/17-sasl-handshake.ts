@@ -3,7 +3,7 @@
  *
  *   v1  tokens are sent in SaslAuthenticate instead of as raw frames (KIP-152)
  */
-import { array, int16, request, response, string, type Infer } from "../message-declaration-dsl.js";
+import { array, int16, request, response, string, type Infer } from "../message.js";
 
 export const SaslHandshakeRequest = request({ key: 17, versions: [0, 1], flexibleSince: null }, {
   mechanism: string(),

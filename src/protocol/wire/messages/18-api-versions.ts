@@ -10,7 +10,7 @@
  * Kontiki's commands request the broker's status in a tagged field, which other brokers skip. This is the only request
  * that a broker handles before it is ready to serve clients.
  */
-import { array, bool, defaults, float64, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, float64, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message.js";
 
 export const ApiVersionsRequest = request({ key: 18, versions: [0, 4], flexibleSince: 3 }, {
   clientSoftwareName: ignorable(since(3, string())),

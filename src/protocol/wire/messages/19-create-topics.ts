@@ -8,7 +8,7 @@
  *   v6  THROTTLING_QUOTA_EXCEEDED (KIP-599)
  *   v7  topic ids in the response
  */
-import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, tagged, uuid } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, tagged, uuid } from "../message.js";
 
 export const CreateTopicsRequest = request({ key: 19, versions: [2, 7], flexibleSince: 5 }, {
   topics: array(struct({

@@ -8,7 +8,7 @@
  *   v5  error messages, THROTTLING_QUOTA_EXCEEDED
  *   v6  topics by id (KIP-516)
  */
-import { array, between, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, uuid } from "../message-declaration-dsl.js";
+import { array, between, defaults, ignorable, int16, int32, nullable, nullableSince, request, response, since, string, struct, uuid } from "../message.js";
 
 export const DeleteTopicsRequest = request({ key: 20, versions: [1, 6], flexibleSince: 4 }, {
   topics: since(6, array(struct({

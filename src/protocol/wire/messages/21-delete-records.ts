@@ -4,7 +4,7 @@
  *   v1  throttling after the response
  *   v2  flexible
  */
-import { array, int16, int32, int64, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, int16, int32, int64, request, response, string, struct } from "../message.js";
 
 export const DeleteRecordsRequest = request({ key: 21, versions: [0, 2], flexibleSince: 2 }, {
   topics: array(struct({

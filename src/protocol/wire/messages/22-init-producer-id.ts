@@ -7,7 +7,7 @@
  *   v4  PRODUCER_FENCED
  *   v5  TRANSACTION_ABORTABLE (KIP-890)
  */
-import { defaults, int16, int32, int64, nullable, request, response, since, string, type Infer } from "../message-declaration-dsl.js";
+import { defaults, int16, int32, int64, nullable, request, response, since, string, type Infer } from "../message.js";
 
 export const InitProducerIdRequest = request({ key: 22, versions: [0, 5], flexibleSince: 2 }, {
   transactionalId: nullable(string()), // null: idempotent only

@@ -6,7 +6,7 @@
  *   v3  the replica's id
  *   v4  flexible
  */
-import { array, defaults, ignorable, int16, int32, int64, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int64, request, response, since, string, struct } from "../message.js";
 
 export const OffsetForLeaderEpochRequest = request({ key: 23, versions: [2, 4], flexibleSince: 4 }, {
   replicaId: ignorable(since(3, defaults(-2, int32()))), // -2 in versions without this field

@@ -7,7 +7,7 @@
  *   v4  between brokers: several transactions, and verification only (KIP-890)
  *   v5  TRANSACTION_ABORTABLE (KIP-890)
  */
-import { array, between, bool, ignorable, int16, int32, int64, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, between, bool, ignorable, int16, int32, int64, request, response, since, string, struct, type Infer } from "../message.js";
 
 const topics = array(struct({
   name: string(),

@@ -6,7 +6,7 @@
  *   v3  flexible
  *   v4  TRANSACTION_ABORTABLE (KIP-890)
  */
-import { int16, int32, int64, request, response, string, type Infer } from "../message-declaration-dsl.js";
+import { int16, int32, int64, request, response, string, type Infer } from "../message.js";
 
 export const AddOffsetsToTxnRequest = request({ key: 25, versions: [0, 4], flexibleSince: 3 }, {
   transactionalId: string(),

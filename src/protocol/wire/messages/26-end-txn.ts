@@ -7,7 +7,7 @@
  *   v4  TRANSACTION_ABORTABLE (KIP-890)
  *   v5  the id and epoch for the next transaction (KIP-890)
  */
-import { bool, defaults, ignorable, int16, int32, int64, request, response, since, string } from "../message-declaration-dsl.js";
+import { bool, defaults, ignorable, int16, int32, int64, request, response, since, string } from "../message.js";
 
 export const EndTxnRequest = request({ key: 26, versions: [0, 5], flexibleSince: 3 }, {
   transactionalId: string(),

@@ -4,7 +4,7 @@
  *   v1  flexible
  *   v2  the version of the transaction (KIP-1228)
  */
-import { array, bool, defaults, ignorable, int16, int32, int64, int8, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, int8, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message.js";
 
 export const WriteTxnMarkersRequest = request({ key: 27, versions: [1, 2], flexibleSince: 1 }, {
   markers: array(struct({

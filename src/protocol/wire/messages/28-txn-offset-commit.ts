@@ -7,7 +7,7 @@
  *   v4  TRANSACTION_ABORTABLE (KIP-890)
  *   v5  adds the group to the transaction implicitly (KIP-890)
  */
-import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, type Infer } from "../message.js";
 
 export const TxnOffsetCommitRequest = request({ key: 28, versions: [0, 5], flexibleSince: 3 }, {
   transactionalId: string(),

@@ -4,7 +4,7 @@
  *   v2  flexible
  *   v3  ACLs for users (KIP-373)
  */
-import { array, defaults, int16, int32, int8, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int8, nullable, request, response, string, struct } from "../message.js";
 import { aclFilter, LITERAL } from "./29-describe-acls.js";
 
 export const DeleteAclsRequest = request({ key: 31, versions: [1, 3], flexibleSince: 2 }, {

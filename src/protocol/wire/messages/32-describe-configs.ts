@@ -6,7 +6,7 @@
  *   v3  types and documentation (KIP-569)
  *   v4  flexible
  */
-import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../message.js";
 
 export const DescribeConfigsRequest = request({ key: 32, versions: [1, 4], flexibleSince: 4 }, {
   resources: array(struct({

@@ -4,7 +4,7 @@
  *   v1  throttling after the response
  *   v2  flexible
  */
-import { array, bool, int16, int32, int8, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, int16, int32, int8, nullable, request, response, string, struct } from "../message.js";
 
 export const AlterConfigsRequest = request({ key: 33, versions: [0, 2], flexibleSince: 2 }, {
   resources: array(struct({

@@ -7,7 +7,7 @@
  * Kontiki adds tagged fields, which other brokers and clients skip: a limit for the rate of these moves, and an error
  * message.
  */
-import { array, defaults, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged } from "../message.js";
 
 export const AlterReplicaLogDirsRequest = request({ key: 34, versions: [1, 2], flexibleSince: 2 }, {
   dirs: array(struct({

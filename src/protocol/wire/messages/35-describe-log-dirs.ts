@@ -11,7 +11,7 @@
  * failed move. For a directory: its reserved space, its failure, and records deleted early to free disk space.
  * For the broker: its background scrub and its repairs.
  */
-import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message.js";
 
 export const DescribeLogDirsRequest = request({ key: 35, versions: [1, 5], flexibleSince: 2 }, {
   topics: nullable(array(struct({ // null: all

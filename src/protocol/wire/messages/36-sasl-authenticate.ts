@@ -4,7 +4,7 @@
  *   v1  the session's lifetime, after which the client must reauthenticate (KIP-368)
  *   v2  flexible
  */
-import { bytes, ignorable, int16, int64, nullable, request, response, since, string, type Infer } from "../message-declaration-dsl.js";
+import { bytes, ignorable, int16, int64, nullable, request, response, since, string, type Infer } from "../message.js";
 
 export const SaslAuthenticateRequest = request({ key: 36, versions: [0, 2], flexibleSince: 2 }, {
   authBytes: bytes(),

@@ -5,7 +5,7 @@
  *   v2  flexible
  *   v3  THROTTLING_QUOTA_EXCEEDED (KIP-599)
  */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, nullable, request, response, string, struct } from "../message.js";
 
 export const CreatePartitionsRequest = request({ key: 37, versions: [0, 3], flexibleSince: 2 }, {
   topics: array(struct({

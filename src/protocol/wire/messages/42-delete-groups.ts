@@ -4,7 +4,7 @@
  *   v1  throttling after the response
  *   v2  flexible
  */
-import { array, int16, int32, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, int16, int32, request, response, string, struct } from "../message.js";
 
 export const DeleteGroupsRequest = request({ key: 42, versions: [0, 2], flexibleSince: 2 }, {
   groupsNames: array(string()),

@@ -4,7 +4,7 @@
  *   v1  unclean elections; an error for the whole response
  *   v2  flexible
  */
-import { array, defaults, int16, int32, int8, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int8, nullable, request, response, since, string, struct } from "../message.js";
 
 export const ElectLeadersRequest = request({ key: 43, versions: [0, 2], flexibleSince: 2 }, {
   electionType: since(1, int8()), // 0: preferred, 1: unclean

@@ -3,7 +3,7 @@
  *
  *   v1  flexible
  */
-import { array, bool, int8, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, int8, nullable, request, response, string, struct } from "../message.js";
 import { alteredResources } from "./33-alter-configs.js";
 
 export const IncrementalAlterConfigsRequest = request({ key: 44, versions: [0, 1], flexibleSince: 1 }, {

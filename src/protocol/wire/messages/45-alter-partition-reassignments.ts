@@ -3,7 +3,7 @@
  *
  *   v1  can forbid a change of the replication factor (KIP-860)
  */
-import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct } from "../message.js";
 
 export const AlterPartitionReassignmentsRequest = request({ key: 45, versions: [0, 1], flexibleSince: 0 }, {
   timeoutMs: defaults(60000, int32()),

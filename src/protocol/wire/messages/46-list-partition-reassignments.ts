@@ -1,5 +1,5 @@
 /** ListPartitionReassignments, Kafka protocol key 46. Partitions whose replicas are being reassigned (KIP-455). */
-import { array, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 export const ListPartitionReassignmentsRequest = request({ key: 46, versions: [0, 0], flexibleSince: 0 }, {
   timeoutMs: defaults(60000, int32()),

@@ -3,7 +3,7 @@
  *
  *   v1  flexible
  */
-import { array, bool, float64, int16, int32, int8, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, bool, float64, int16, int32, int8, nullable, request, response, string, struct } from "../message.js";
 
 export const DescribeClientQuotasRequest = request({ key: 48, versions: [0, 1], flexibleSince: 1 }, {
   components: array(struct({ // all of them must match

@@ -3,7 +3,7 @@
  *
  *   v1  flexible
  */
-import { array, bool, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 const entity = array(struct({
   entityType: string(), // user, client-id or ip

@@ -2,7 +2,7 @@
  * DescribeUserScramCredentials, Kafka protocol key 50. Lists users' SCRAM mechanisms and iteration counts, but never
  * the hashes (KIP-554).
  */
-import { array, int16, int32, int8, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, int16, int32, int8, nullable, request, response, string, struct } from "../message.js";
 
 export const DescribeUserScramCredentialsRequest = request({ key: 50, versions: [0, 0], flexibleSince: 0 }, {
   users: nullable(array(struct({ name: string() }))), // null or empty: all users

@@ -2,7 +2,7 @@
  * AlterUserScramCredentials, Kafka protocol key 51. Sets passwords of users, salted and hashed by the client, and
  * deletes them (KIP-554).
  */
-import { array, bytes, int16, int32, int8, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bytes, int16, int32, int8, nullable, request, response, string, struct, type Infer } from "../message.js";
 
 export const AlterUserScramCredentialsRequest = request({ key: 51, versions: [0, 0], flexibleSince: 0 }, {
   deletions: array(struct({

@@ -4,7 +4,7 @@
  *   v1  times of the last fetch and last catch-up (KIP-836)
  *   v2  directory ids, messages, the voters' addresses (KIP-853)
  */
-import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uint16, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uint16, uuid, type Infer } from "../message.js";
 
 export const DescribeQuorumRequest = request({ key: 55, versions: [0, 2], flexibleSince: 0 }, {
   topics: array(struct({

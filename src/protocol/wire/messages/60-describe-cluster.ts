@@ -4,7 +4,7 @@
  *   v1  can be sent to a controller (KIP-919)
  *   v2  can list fenced brokers (KIP-1073)
  */
-import { array, bool, defaults, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../message.js";
 
 export const DescribeClusterRequest = request({ key: 60, versions: [0, 2], flexibleSince: 0 }, {
   includeClusterAuthorizedOperations: bool(),

@@ -1,7 +1,7 @@
 /**
  * DescribeProducers, Kafka protocol key 61. The active producers of partitions (KIP-664).
  */
-import { array, defaults, int16, int32, int64, nullable, request, response, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, request, response, string, struct } from "../message.js";
 
 export const DescribeProducersRequest = request({ key: 61, versions: [0, 0], flexibleSince: 0 }, {
   topics: array(struct({

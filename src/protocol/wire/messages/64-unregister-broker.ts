@@ -1,5 +1,5 @@
 /** UnregisterBroker, Kafka protocol key 64. Removes a broker that is permanently gone (KIP-500). */
-import { ignorable, int16, int32, nullable, request, response, string } from "../message-declaration-dsl.js";
+import { ignorable, int16, int32, nullable, request, response, string } from "../message.js";
 
 export const UnregisterBrokerRequest = request({ key: 64, versions: [0, 0], flexibleSince: 0 }, {
   brokerId: int32(),

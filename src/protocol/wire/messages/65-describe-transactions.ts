@@ -1,7 +1,7 @@
 /**
  * DescribeTransactions, Kafka protocol key 65. The state of transactional ids (KIP-664).
  */
-import { array, int16, int32, int64, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, int16, int32, int64, request, response, string, struct, type Infer } from "../message.js";
 
 export const DescribeTransactionsRequest = request({ key: 65, versions: [0, 0], flexibleSince: 0 }, {
   transactionalIds: array(string()),

@@ -4,7 +4,7 @@
  *   v1  filter by duration (KIP-994)
  *   v2  filter by a regular expression for ids (KIP-1152)
  */
-import { array, defaults, int16, int32, int64, nullable, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, request, response, since, string, struct } from "../message.js";
 
 export const ListTransactionsRequest = request({ key: 66, versions: [0, 2], flexibleSince: 0 }, {
   stateFilters: array(string()),

@@ -4,7 +4,7 @@
  *
  *   v1  subscription by regular expression; the client generates its member id (KIP-1082)
  */
-import { array, defaults, int16, int32, nullable, request, response, since, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, since, string, struct, uuid, type Infer } from "../message.js";
 
 const topicPartitions = array(struct({
   topicId: uuid(),

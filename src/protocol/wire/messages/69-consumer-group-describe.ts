@@ -3,7 +3,7 @@
  *
  *   v1  the protocol of each member (KIP-1099)
  */
-import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, uuid } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, uuid } from "../message.js";
 
 export const ConsumerGroupDescribeRequest = request({ key: 69, versions: [0, 1], flexibleSince: 0 }, {
   groupIds: array(string()),

@@ -2,7 +2,7 @@
  * GetTelemetrySubscriptions, Kafka protocol key 71. A client asks which of its metrics to push, and how often
  * (KIP-714).
  */
-import { array, bool, int16, int32, int8, request, response, string, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, int16, int32, int8, request, response, string, uuid, type Infer } from "../message.js";
 
 export const GetTelemetrySubscriptionsRequest = request({ key: 71, versions: [0, 0], flexibleSince: 0 }, {
   clientInstanceId: uuid(), // zero in the first request: the broker assigns one

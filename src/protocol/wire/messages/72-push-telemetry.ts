@@ -1,5 +1,5 @@
 /** PushTelemetry, Kafka protocol key 72. A client sends its metrics (KIP-714). */
-import { bool, bytes, int16, int32, int8, request, response, uuid, type Infer } from "../message-declaration-dsl.js";
+import { bool, bytes, int16, int32, int8, request, response, uuid, type Infer } from "../message.js";
 
 export const PushTelemetryRequest = request({ key: 72, versions: [0, 0], flexibleSince: 0 }, {
   clientInstanceId: uuid(),

@@ -4,7 +4,7 @@
  *   v0  known as ListClientMetricsResources, which is all that it lists
  *   v1  other kinds of resources too
  */
-import { array, defaults, ignorable, int16, int32, int8, request, response, since, string, struct } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int8, request, response, since, string, struct } from "../message.js";
 
 export const ListConfigResourcesRequest = request({ key: 74, versions: [0, 1], flexibleSince: 0 }, {
   resourceTypes: since(1, array(int8())), // empty: all kinds that can be listed

@@ -1,7 +1,7 @@
 /**
  * DescribeTopicPartitions, Kafka protocol key 75. Topics and partitions page by page, with eligible leaders (KIP-966).
  */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, uuid } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, uuid } from "../message.js";
 
 export const DescribeTopicPartitionsRequest = request({ key: 75, versions: [0, 0], flexibleSince: 0 }, {
   topics: array(struct({

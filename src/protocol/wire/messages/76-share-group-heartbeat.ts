@@ -4,7 +4,7 @@
  *
  *   v1  the first stable version
  */
-import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const ShareGroupHeartbeatRequest = request({ key: 76, versions: [1, 1], flexibleSince: 0 }, {
   groupId: string(),

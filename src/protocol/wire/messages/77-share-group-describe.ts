@@ -3,7 +3,7 @@
  *
  *   v1  the first stable version
  */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const ShareGroupDescribeRequest = request({ key: 77, versions: [1, 1], flexibleSince: 0 }, {
   groupIds: array(string()),

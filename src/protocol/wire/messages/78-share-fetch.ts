@@ -6,7 +6,7 @@
  *
  * Kontiki adds tagged fields, which other brokers skip: a rejection reason, and a redelivery delay for releases.
  */
-import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 /** The maximum redelivery delay of a release. Longer delays are clamped. */
 export const DELAY_MAX_MS = 3_600_000;

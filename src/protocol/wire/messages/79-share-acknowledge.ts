@@ -4,7 +4,7 @@
  *   v1  the first stable version
  *   v2  renewed locks (KIP-1222)
  */
-import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct, uuid, type Infer } from "../message.js";
 import { acknowledgementBatch, leaderIdAndEpoch, nodeEndpoint } from "./78-share-fetch.js";
 
 export const ShareAcknowledgeRequest = request({ key: 79, versions: [1, 2], flexibleSince: 0 }, {

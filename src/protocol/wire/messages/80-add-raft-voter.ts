@@ -3,7 +3,7 @@
  *
  *   v1  the response can be sent before the change is committed (KIP-1186)
  */
-import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct, uint16, uuid } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct, uint16, uuid } from "../message.js";
 
 export const AddRaftVoterRequest = request({ key: 80, versions: [0, 1], flexibleSince: 0 }, {
   clusterId: nullable(string()), // null: any

@@ -1,5 +1,5 @@
 /** RemoveRaftVoter, Kafka protocol key 81. Removes a voter from the metadata quorum (KIP-853). */
-import { ignorable, int16, int32, nullable, request, response, string, uuid } from "../message-declaration-dsl.js";
+import { ignorable, int16, int32, nullable, request, response, string, uuid } from "../message.js";
 
 export const RemoveRaftVoterRequest = request({ key: 81, versions: [0, 0], flexibleSince: 0 }, {
   clusterId: nullable(string()), // null: any

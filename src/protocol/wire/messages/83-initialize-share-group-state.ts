@@ -2,7 +2,7 @@
  * InitializeShareGroupState, Kafka protocol key 83. A group coordinator asks the share coordinator to initialize or
  * reset the state of share partitions (KIP-932).
  */
-import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const InitializeShareGroupStateRequest = request({ key: 83, versions: [0, 0], flexibleSince: 0 }, {
   groupId: string(),

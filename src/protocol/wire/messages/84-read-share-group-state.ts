@@ -3,7 +3,7 @@
  * earlier leaders (KIP-932).
  */
 import { givenUpField } from "../internal/undeliverable-share-record-counts.js";
-import { array, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const stateBatch = struct({
   firstOffset: int64(),

@@ -5,7 +5,7 @@
  *   v1  the number of completed records above the start offset, for the lag (KIP-1226)
  */
 import { givenUpField } from "../internal/undeliverable-share-record-counts.js";
-import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid, type Infer } from "../message.js";
 import { stateBatch } from "./84-read-share-group-state.js";
 
 export const WriteShareGroupStateRequest = request({ key: 85, versions: [0, 1], flexibleSince: 0 }, {

@@ -2,7 +2,7 @@
  * DeleteShareGroupState, Kafka protocol key 86. A group coordinator asks the share coordinator to delete the state of
  * share partitions (KIP-932).
  */
-import { array, defaults, int16, int32, nullable, OWN_TAGS, request, response, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, OWN_TAGS, request, response, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0], flexibleSince: 0 }, {
   groupId: string(),

@@ -2,7 +2,7 @@
  * StreamsGroupHeartbeat, Kafka protocol key 88. A member uses it to join a streams group with its topology, keep its
  * session alive, report its tasks and leave (KIP-1071).
  */
-import { array, bool, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uint16, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uint16, type Infer } from "../message.js";
 
 export const keyValue = struct({
   key: string(),

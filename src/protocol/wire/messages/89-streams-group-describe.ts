@@ -1,5 +1,5 @@
 /** StreamsGroupDescribe, Kafka protocol key 89. Streams groups with their topologies and members (KIP-1071). */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
 import { endpoint, keyValue, taskIds, taskOffset, topicInfo } from "./88-streams-group-heartbeat.js";
 
 const assignment = struct({

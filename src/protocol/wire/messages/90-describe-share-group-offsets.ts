@@ -4,7 +4,7 @@
  *   v1  the lag (KIP-1226)
  */
 import { givenUpField } from "../internal/undeliverable-share-record-counts.js";
-import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0, 1], flexibleSince: 0 }, {
   groups: array(struct({

@@ -1,5 +1,5 @@
 /** AlterShareGroupOffsets, Kafka protocol key 91. Sets start offsets of a share group that has no members (KIP-932). */
-import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const AlterShareGroupOffsetsRequest = request({ key: 91, versions: [0, 0], flexibleSince: 0 }, {
   groupId: string(),

@@ -1,5 +1,5 @@
 /** DeleteShareGroupOffsets, Kafka protocol key 92. Deletes an empty share group's offsets for topics (KIP-932). */
-import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message-declaration-dsl.js";
+import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../message.js";
 
 export const DeleteShareGroupOffsetsRequest = request({ key: 92, versions: [0, 0], flexibleSince: 0 }, {
   groupId: string(),

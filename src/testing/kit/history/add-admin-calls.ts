@@ -6,8 +6,8 @@ import type { Allowances } from "../../simulator/oracle/rule-interface.js";
 import { brokersResponse, type Call, callsOf, resultOf } from "./decode-recorded-requests.js";
 import { EARLIER } from "./sent-batches.js";
 import type { Source } from "./builder-context.js";
-import { OPEN, shownUnless, type Step } from "./chronological-replay.js";
-import { itemKey } from "./resolve-topic-partitions.js";
+import { OPEN, shownUnless, type Step } from "./timeline.js";
+import { itemKey } from "./topic-resolver.js";
 
 /** The first Metadata version with topic ids, which the invariant checks require. */
 const TOPIC_IDS = 10;
@@ -42,7 +42,7 @@ function addCreations(source: Source): void {
       work: { kind: "create", topic, topicId, partitions: 1 },
       invokedMs: startMs,
     };
-    timeline.add({ f: "admin", type: "ok", atMs: startMs, op }, "judged");
+    timeline.add({ f: "admin", type: "ok", atMs: startMs, op }, "checked");
   }
   for (const call of callsOf(evidence, "CreateTopics"))
     for (const { name, numPartitions: partitions } of call.request.validateOnly ? [] : call.request.topics) {
@@ -91,13 +91,13 @@ function addTrims(source: Source, allowances: Allowances): void {
           itemResponse ? call : { ...call, endedMs: Infinity },
         );
         for (const partition of partitions) {
-          const isJudged = asked >= 0n && partitions.length === 1 && !allowances.mayLose(partition);
+          const isCheckable = asked >= 0n && partitions.length === 1 && !allowances.mayLose(partition);
           add(
             source,
             call,
             { kind: "trim", partition, offset, lowWatermark },
             itemResponse?.errorCode,
-            shownUnless(isJudged),
+            shownUnless(isCheckable),
           );
         }
       }

@@ -9,7 +9,7 @@ import type { Partition } from "../../simulator/oracle/client-operation-types.js
 import { brokersResponse, type CallOf, callsOf, decoded } from "./decode-recorded-requests.js";
 import type { Groups } from "./select-checkable-groups.js";
 import type { Source } from "./builder-context.js";
-import { shownUnless } from "./chronological-replay.js";
+import { shownUnless } from "./timeline.js";
 
 type Heartbeat = CallOf<"ConsumerGroupHeartbeat">;
 
@@ -39,8 +39,8 @@ export function addAssignments({ evidence, topics, timeline }: Source, groups: G
       invokedMs: call.sentMs,
       partitions,
     };
-    const isJudged = groups.hasGenerations(group) && groups.isJudged(group, call.endedMs);
-    timeline.add({ f: "assigned", atMs: call.endedMs, assigned }, shownUnless(isJudged));
+    const isCheckable = groups.hasGenerations(group) && groups.isCheckable(group, call.endedMs);
+    timeline.add({ f: "assigned", atMs: call.endedMs, assigned }, shownUnless(isCheckable));
   }
 }
 
@@ -73,8 +73,8 @@ function addHeld({ topics, timeline }: Source, groups: Groups, member: Member, b
       const isChanged = partitions.length !== held.length;
       held = partitions;
       if (isChanged) timeline.add({ f: "held", atMs, held: { member, partitions, heardMs: sentMs } }, "shown");
-      const claimed = isClaim && groups.isJudged(member.group, atMs) ? partitions : [];
-      timeline.add({ f: "held", atMs, held: { member, partitions: claimed, heardMs: sentMs } }, "judged");
+      const claimed = isClaim && groups.isCheckable(member.group, atMs) ? partitions : [];
+      timeline.add({ f: "held", atMs, held: { member, partitions: claimed, heardMs: sentMs } }, "checked");
     };
 
     const owned = request.memberEpoch <= 0 ? [] : request.topicPartitions && partitionsIn(request.topicPartitions);

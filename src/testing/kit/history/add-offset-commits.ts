@@ -5,8 +5,8 @@ import type { Partition } from "../../simulator/oracle/client-operation-types.js
 import { brokersResponse, type Call, type CallOf, callsOf, type Result, resultOf } from "./decode-recorded-requests.js";
 import type { Groups } from "./select-checkable-groups.js";
 import type { Source } from "./builder-context.js";
-import { OPEN, shownUnless } from "./chronological-replay.js";
-import { itemKey } from "./resolve-topic-partitions.js";
+import { OPEN, shownUnless } from "./timeline.js";
+import { itemKey } from "./topic-resolver.js";
 import { type Course, type Courses, fateOf, isWithin } from "./reconstruct-transactions.js";
 
 /** The generation for commits that no later generation fences. The history shows it as null. */
@@ -36,15 +36,15 @@ export function addOffsets(source: Source, groups: Groups, courses: Courses): vo
     return register;
   };
   // Deleting a topic also deletes its committed offsets, after an unknown delay.
-  const isJudged = (group: string, { topic }: Partition, atMs: number) =>
-    groups.isJudged(group, atMs) && !topics.wasDeleted(topic);
+  const isCheckable = (group: string, { topic }: Partition, atMs: number) =>
+    groups.isCheckable(group, atMs) && !topics.wasDeleted(topic);
 
   function add(call: CommitCall, generation: number, course: Course | null): void {
     const { request, sentMs: invokedMs } = call;
     const member = { group: request.groupId, name: call.client };
     for (const { partition, offset, result } of itemsOf(source, call)) {
       const commit: Commit = { member, generation, partition, offset, invokedMs, ...OPEN };
-      const only = (atMs: number) => shownUnless(isJudged(member.group, partition, atMs));
+      const only = (atMs: number) => shownUnless(isCheckable(member.group, partition, atMs));
       timeline.add({ f: "commit", type: "invoke", atMs: invokedMs, commit }, only(invokedMs));
       const register = registerOf(member.group, partition);
       if (course !== null) register.transactionalMs = Math.min(register.transactionalMs, invokedMs);
@@ -67,7 +67,7 @@ export function addOffsets(source: Source, groups: Groups, courses: Courses): vo
       const { knownMs, transactionalMs } = registerOf(group, partition);
       const isKnown = knownMs < invokedMs && (call.request.requireStable || atMs < transactionalMs);
       const shown = { member: { group, name: call.client }, partition, invokedMs, offset };
-      timeline.add({ f: "committed", atMs, shown }, shownUnless(isKnown && isJudged(group, partition, atMs)));
+      timeline.add({ f: "committed", atMs, shown }, shownUnless(isKnown && isCheckable(group, partition, atMs)));
     }
 }
 

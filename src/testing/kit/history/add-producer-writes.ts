@@ -49,7 +49,7 @@ export function addWrites(source: Source, sent: readonly Sent[], courses: Course
         epoch: ack === undefined ? -1 : epochOf(sentBatch.partition, ack.call),
         sentMs: sentBatch.isEarlier ? -Infinity : first.call.sentMs,
         offset: -1,
-        places: [],
+        baseOffsets: [],
         seenMs: [],
         ...(transaction === undefined ? {} : { transaction }),
         ...(known === undefined ? {} : { keys: known }),
@@ -133,8 +133,9 @@ function doubtAbout(sent: Sent, { after }: Source, courses: Courses): "all" | "t
   if (isRejected(sent)) return "none";
   const ack = acknowledgement(sent);
   const { start = 0, end = 0 } = after.get(sent.partition) ?? {};
-  if (ack !== undefined && ack.acks !== -1 && !(sent.places.includes(ack.offset) && ack.offset < end)) return "all";
-  if ([...sent.places, ack?.offset ?? start].some((offset) => offset < start)) return "all";
+  if (ack !== undefined && ack.acks !== -1 && !(sent.baseOffsets.includes(ack.offset) && ack.offset < end))
+    return "all";
+  if ([...sent.baseOffsets, ack?.offset ?? start].some((offset) => offset < start)) return "all";
   if (!sent.batch.header.transactional) return ack === undefined ? "tombstones" : "none";
   const course = courses.ofBatch.get(sent);
   if (course === undefined || !courses.certain.has(sent)) return "all";

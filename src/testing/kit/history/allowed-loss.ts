@@ -6,11 +6,11 @@ import type { Allowances } from "../../simulator/oracle/rule-interface.js";
 import type { Evidence } from "../recorded-traffic-types.js";
 import { callsOf } from "./decode-recorded-requests.js";
 import type { Sent } from "./sent-batches.js";
-import type { Topics } from "./resolve-topic-partitions.js";
+import type { TopicResolver } from "./topic-resolver.js";
 
 const UNCLEAN = 1;
 
-export function allowedLossOf(evidence: Evidence, topics: Topics, sent: readonly Sent[]): Allowances {
+export function allowedLossOf(evidence: Evidence, topics: TopicResolver, sent: readonly Sent[]): Allowances {
   const { advances, exchanges, nowMs, producerExpirationMs, offsetsRetentionMs } = evidence;
   const wasUnclean = callsOf(evidence, "ElectLeaders").some(({ request }) => request.electionType === UNCLEAN);
   const mayExpire = expiringTopics(evidence, sent);

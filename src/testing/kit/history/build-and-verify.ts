@@ -10,9 +10,9 @@
  * therefore matched by content, and entries that could cause false violations appear in the history but are not
  * checked.
  */
-import { History } from "../../simulator/oracle/history-export.js";
+import { ExportedHistory } from "../../simulator/oracle/exported-history.js";
 import { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
-import { Oracle, RULES } from "../../simulator/oracle/client-history-checker.js";
+import { Oracle, RULES } from "../../simulator/oracle/oracle.js";
 import type { Allowances } from "../../simulator/oracle/rule-interface.js";
 import type { Evidence } from "../recorded-traffic-types.js";
 import type { HistoryEntry, Verified } from "../types.js";
@@ -30,8 +30,8 @@ import { identify } from "./match-stored-to-produced.js";
 import { addFinalLogs, addPolls } from "./add-consumer-reads.js";
 import { sentBatches } from "./sent-batches.js";
 import { logsOf, type Source } from "./builder-context.js";
-import { Timeline } from "./chronological-replay.js";
-import { Topics } from "./resolve-topic-partitions.js";
+import { Timeline } from "./timeline.js";
+import { TopicResolver } from "./topic-resolver.js";
 import { addTransactions } from "./reconstruct-transactions.js";
 import { historyViolation, inWords, type Violation } from "./format-invariant-violation.js";
 import { addWrites } from "./add-producer-writes.js";
@@ -54,9 +54,9 @@ export const LEFT_OUT: { readonly [rule: string]: string } = {
 
 /** The lines of `kontiki simulate --history`, as objects. */
 export function historyOf(evidence: Evidence): HistoryEntry[] {
-  const history = new History();
+  const history = new ExportedHistory();
   for (const { entry, only } of translate(evidence, new ObservedLogs()).timeline.play())
-    if (only !== "judged") history.entries.push(entry);
+    if (only !== "checked") history.entries.push(entry);
   return Array.from(history.lines(), (line) => JSON.parse(line) as HistoryEntry);
 }
 
@@ -74,7 +74,7 @@ export function verifyHistory(evidence: Evidence): Verified {
   const oracle = new Oracle({ allowances, observed, violate, keep: false });
   let entries = 0;
   for (const { entry, only } of timeline.play()) {
-    if (only !== "judged") entries++;
+    if (only !== "checked") entries++;
     if (only !== "shown") oracle.add(entry);
   }
   if (violations.length > 0) throw historyViolation(violations);
@@ -83,7 +83,7 @@ export function verifyHistory(evidence: Evidence): Verified {
 
 function translate(evidence: Evidence, observed: ObservedLogs): { timeline: Timeline; allowances: Allowances } {
   const { exchanges, nowMs } = evidence;
-  const topics = new Topics(evidence.topics, observed);
+  const topics = new TopicResolver(evidence.topics, observed);
   const source: Source = {
     evidence,
     topics,

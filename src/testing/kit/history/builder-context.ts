@@ -2,12 +2,12 @@
 import type { Partition } from "../../simulator/oracle/client-operation-types.js";
 import type { Evidence, PartitionContent, PartitionLog } from "../recorded-traffic-types.js";
 import { type Batches, readBatches } from "./comparable-batch-content.js";
-import type { Timeline } from "./chronological-replay.js";
-import type { Topics } from "./resolve-topic-partitions.js";
+import type { Timeline } from "./timeline.js";
+import type { TopicResolver } from "./topic-resolver.js";
 
 export interface Source {
   readonly evidence: Evidence;
-  readonly topics: Topics;
+  readonly topics: TopicResolver;
   readonly timeline: Timeline;
   /** The history's time bounds: no request was sent before `startMs` or after `endMs`. */
   readonly startMs: number;
@@ -19,7 +19,10 @@ export interface Source {
 /** A leader's decoded log. Final logs also include the batches above the high watermark. */
 export interface Log extends Batches, Omit<PartitionContent, "batches" | "partition"> {}
 
-export function logsOf(contents: readonly (PartitionContent | PartitionLog)[], topics: Topics): Map<Partition, Log> {
+export function logsOf(
+  contents: readonly (PartitionContent | PartitionLog)[],
+  topics: TopicResolver,
+): Map<Partition, Log> {
   const logs = new Map<Partition, Log>();
   for (const content of contents) {
     const facts = topics.facts(content.topicId);

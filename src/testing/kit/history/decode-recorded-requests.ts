@@ -2,11 +2,11 @@
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../../protocol/wire/supported-apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
-import type { Infer } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Infer } from "../../../protocol/wire/message.js";
 import type { Completion } from "../../simulator/oracle/client-operation-types.js";
 import { outcomeOf, type Subject } from "../../simulator/oracle/error-outcomes.js";
 import type { Evidence } from "../recorded-traffic-types.js";
-import { apiKeyOf } from "../wire/lazily-decoded-request.js";
+import { apiKeyOf } from "../wire/lazy-request.js";
 
 export interface Call {
   readonly client: string;

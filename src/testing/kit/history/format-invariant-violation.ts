@@ -1,7 +1,7 @@
 /** Formats invariant violations for users who do not know the simulator's notation. */
 import { valueOf, type Write } from "../../simulator/oracle/client-operation-history.js";
 import type { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
-import { RULES } from "../../simulator/oracle/client-history-checker.js";
+import { RULES } from "../../simulator/oracle/oracle.js";
 
 export interface Violation {
   readonly rule: string;

@@ -2,8 +2,8 @@
 import { brokersResponse, callsOf } from "./decode-recorded-requests.js";
 import type { EpochOf } from "./infer-leader-epochs.js";
 import type { Source } from "./builder-context.js";
-import { shownUnless } from "./chronological-replay.js";
-import { itemKey } from "./resolve-topic-partitions.js";
+import { shownUnless } from "./timeline.js";
+import { itemKey } from "./topic-resolver.js";
 
 const LATEST = -1n;
 const EARLIEST = -2n;
@@ -33,10 +33,10 @@ export function addListOffsets({ evidence, topics, timeline }: Source, epochOf: 
             shownUnless(!stopsAtLastStable),
           );
         else if (timestamp >= 0n) {
-          const isJudged = !topics.isCompacted(partition.topicId) && (offset >= 0 || !stopsAtLastStable);
+          const isCheckable = !topics.isCompacted(partition.topicId) && (offset >= 0 || !stopsAtLastStable);
           timeline.add(
             { f: "time", atMs, shown: { ...shown, sinceMs: Number(timestamp), offset } },
-            shownUnless(isJudged),
+            shownUnless(isCheckable),
           );
         }
       }

@@ -7,15 +7,20 @@ import { getOrInsert } from "../../simulator/map-helpers.js";
 import type { Partition } from "../../simulator/oracle/client-operation-types.js";
 import { type Batch, isWhole, mayBeSame } from "./comparable-batch-content.js";
 import { acknowledgement, isRejected, type Sent, type Sighting } from "./sent-batches.js";
-import type { Topics } from "./resolve-topic-partitions.js";
+import type { TopicResolver } from "./topic-resolver.js";
 
 /**
- * Returns the matches, and records their offsets in `Sent.places`. Markers and never-produced batches have no match.
+ * Returns the matches, and records their offsets in `Sent.baseOffsets`. Markers and never-produced batches have no
+ * match.
  */
-export function identify(sightings: readonly Sighting[], sent: readonly Sent[], topics: Topics): Map<Batch, Sent> {
-  const partitions = new Map<Partition, Places>();
-  const placesOf = (partition: Partition) => getOrInsert(partitions, partition, () => new Places());
-  for (const one of sent) placesOf(one.partition).add(one);
+export function identify(
+  sightings: readonly Sighting[],
+  sent: readonly Sent[],
+  topics: TopicResolver,
+): Map<Batch, Sent> {
+  const partitions = new Map<Partition, BatchMatcher>();
+  const matcherOf = (partition: Partition) => getOrInsert(partitions, partition, () => new BatchMatcher());
+  for (const one of sent) matcherOf(one.partition).add(one);
 
   const identified = new Map<Batch, Sent>();
   // Uncompacted batches are matched first, because they have fewer candidates.
@@ -25,8 +30,8 @@ export function identify(sightings: readonly Sighting[], sent: readonly Sent[], 
   for (const sighting of ordered) {
     const { partition, batch } = sighting;
     const found =
-      placesOf(partition).place(sighting) ??
-      topics.predecessors(partition).flatMap((earlier) => placesOf(earlier).equal(batch)?.all ?? [])[0];
+      matcherOf(partition).match(sighting) ??
+      topics.predecessors(partition).flatMap((earlier) => matcherOf(earlier).equal(batch)?.all ?? [])[0];
     if (found !== undefined) identified.set(batch, found);
   }
   return identified;
@@ -39,7 +44,7 @@ interface Equals {
   next: number;
 }
 
-class Places {
+class BatchMatcher {
   readonly #all: Sent[] = [];
   readonly #byContent = new Map<string, Equals>();
   /** Produced batches by the base offset at which they were observed (`#found`) or acknowledged (`#promised`). */
@@ -62,14 +67,14 @@ class Places {
     else promised.push(sent);
   }
 
-  place({ batch, atMs }: Sighting): Sent | undefined {
+  match({ batch, atMs }: Sighting): Sent | undefined {
     const { baseOffset } = batch.header;
     const fits = (sent: Sent) => sent.attempts[0].call.sentMs <= atMs && mayBeSame(sent.batch, batch);
     const known = this.#found.get(baseOffset)?.find(fits);
     if (known !== undefined) return known;
     const sent = this.#promised.get(baseOffset)?.find(fits) ?? this.#unpromised(batch, fits);
     if (sent === undefined) return undefined;
-    sent.places.push(baseOffset);
+    sent.baseOffsets.push(baseOffset);
     getOrInsert(this.#found, baseOffset, () => []).push(sent);
     return sent;
   }
@@ -91,12 +96,13 @@ class Places {
     const equals = this.equal(batch);
     if (equals === undefined) return undefined;
     const { all } = equals;
-    const isFree = (sent: Sent) => sent.places.length === 0 && !isRejected(sent) && acknowledgement(sent) === undefined;
+    const isFree = (sent: Sent) =>
+      sent.baseOffsets.length === 0 && !isRejected(sent) && acknowledgement(sent) === undefined;
     for (let i = equals.next; i < all.length; i++) {
       const sent = all[i] as Sent; // the index is in bounds
       if (isFree(sent) && fits(sent)) return sent;
       if (!isFree(sent) && i === equals.next) equals.next++;
     }
-    return all.find((sent) => sent.places.length === 0 && fits(sent)) ?? all.find(fits);
+    return all.find((sent) => sent.baseOffsets.length === 0 && fits(sent)) ?? all.find(fits);
   }
 }

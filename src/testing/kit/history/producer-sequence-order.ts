@@ -46,7 +46,7 @@ export function sequenceOf(batches: readonly Sent[]): Sequence {
   const mistaken = [...bySender.values()].flatMap((rivals) =>
     rivals.filter((one) => {
       const ack = acknowledgement(one);
-      if (ack === undefined || one.places.includes(ack.offset)) return false;
+      if (ack === undefined || one.baseOffsets.includes(ack.offset)) return false;
       return rivals.some(
         (other) => other !== one && !isRejected(other) && other.attempts[0].call.sentMs <= ack.call.endedMs,
       );
@@ -55,6 +55,6 @@ export function sequenceOf(batches: readonly Sent[]): Sequence {
   return { previous, mistaken: new Set(mistaken), reusesNumbers };
 }
 
-function isFound({ places }: Sent): boolean {
-  return places.length > 0;
+function isFound({ baseOffsets }: Sent): boolean {
+  return baseOffsets.length > 0;
 }

@@ -8,7 +8,7 @@ import type { Partition } from "../../simulator/oracle/client-operation-types.js
 import { type Batches, readBatches } from "./comparable-batch-content.js";
 import { brokersResponse, type Call, type CallOf, callsOf } from "./decode-recorded-requests.js";
 import type { Source } from "./builder-context.js";
-import { itemKey } from "./resolve-topic-partitions.js";
+import { itemKey } from "./topic-resolver.js";
 
 /** One partition of a response, with records or OFFSET_OUT_OF_RANGE. */
 export interface Fetched extends Batches, Question {

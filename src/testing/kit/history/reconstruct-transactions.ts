@@ -10,7 +10,7 @@ import type { Identity, Transaction } from "../../simulator/oracle/client-operat
 import { brokersResponse, type Call, type CallOf, callsOf, type Result, resultOf } from "./decode-recorded-requests.js";
 import { acknowledgement, type Sent } from "./sent-batches.js";
 import type { Source } from "./builder-context.js";
-import { OPEN, shownUnless } from "./chronological-replay.js";
+import { OPEN, shownUnless } from "./timeline.js";
 
 /** One reconstructed transaction, with all its EndTxn attempts. */
 export interface Course {

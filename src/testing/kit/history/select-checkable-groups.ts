@@ -7,7 +7,7 @@ import type { Source } from "./builder-context.js";
 
 export interface Groups {
   /** False once a request may have deleted the group or some of its offsets. */
-  isJudged(group: string, atMs: number): boolean;
+  isCheckable(group: string, atMs: number): boolean;
   /** False if the group has had KIP-848 members, which have individual epochs instead of a shared generation. */
   hasGenerations(group: string): boolean;
 }
@@ -24,7 +24,7 @@ export function groupsOf({ evidence }: Source): Groups {
   // Broker settings that allow record loss also allow the loss of committed offsets.
   const mayLose = evidence.topics.some((topic) => topic.mayLose);
   return {
-    isJudged: (group, atMs) => !mayLose && atMs < (removed.get(group) ?? Infinity),
+    isCheckable: (group, atMs) => !mayLose && atMs < (removed.get(group) ?? Infinity),
     hasGenerations: (group) => !withEpochs.has(group),
   };
 }

@@ -8,7 +8,7 @@ import { type Batch, readBatches } from "./comparable-batch-content.js";
 import { type Call, type CallOf, callsOf, type Result, resultOf } from "./decode-recorded-requests.js";
 import { copiedBatches } from "./mirrored-and-restored-batches.js";
 import type { Source } from "./builder-context.js";
-import { itemKey } from "./resolve-topic-partitions.js";
+import { itemKey } from "./topic-resolver.js";
 
 export interface Sent {
   readonly partition: Partition;
@@ -19,7 +19,7 @@ export interface Sent {
   readonly isEarlier: boolean;
   readonly attempts: [Attempt, ...Attempt[]];
   /** The base offsets at which the batch was observed, filled in by match-stored-to-produced.ts. */
-  readonly places: number[];
+  readonly baseOffsets: number[];
 }
 
 export interface Attempt extends Result {
@@ -59,15 +59,15 @@ export function sentBatches(source: Source, sightings: readonly Sighting[]): Sen
  */
 function appendedBatches(source: Source, sightings: readonly Sighting[], sent: readonly Sent[]): Sent[] {
   const appended: Sent[] = [];
-  const placeOf = (partition: Partition, batch: Batch) => `${partition.number} ${batch.header.baseOffset}`;
+  const batchKey = (partition: Partition, batch: Batch) => `${partition.number} ${batch.header.baseOffset}`;
   const known = new Set(
     sent.map(
       ({ partition, batch, isEarlier }) =>
-        `${isEarlier ? placeOf(partition, batch) : partition.number}: ${batch.content}`,
+        `${isEarlier ? batchKey(partition, batch) : partition.number}: ${batch.content}`,
     ),
   );
   const add = (partition: Partition, batch: Batch, call: Call) => {
-    const key = `${placeOf(partition, batch)}: ${batch.content}`;
+    const key = `${batchKey(partition, batch)}: ${batch.content}`;
     if (batch.header.control || batch.records.length === 0 || known.has(key)) return;
     known.add(key);
     const attempts: [Attempt] = [{ outcome: "info", why: "appended without Produce", call, acks: -1, offset: -1 }];
@@ -78,7 +78,7 @@ function appendedBatches(source: Source, sightings: readonly Sighting[], sent: r
       transactionalId: null,
       isEarlier: true,
       attempts,
-      places: [],
+      baseOffsets: [],
     });
   };
   for (const { partition, batch, call } of copiedBatches(source)) add(partition, batch, call);
@@ -135,7 +135,7 @@ function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent
           transactionalId: request.transactionalId,
           isEarlier: false,
           attempts,
-          places: [],
+          baseOffsets: [],
         };
       }
     }
@@ -151,7 +151,15 @@ function earlierBatches({ evidence, before, startMs }: Source, sightings: readon
   const add = (partition: Partition, batch: Batch, result: Result, offset: number) => {
     if (batch.header.control || batch.records.length === 0) return;
     const attempts: [Attempt] = [{ ...result, call, acks: -1, offset }];
-    const sent = { partition, batch, client: EARLIER, transactionalId: null, isEarlier: true, attempts, places: [] };
+    const sent = {
+      partition,
+      batch,
+      client: EARLIER,
+      transactionalId: null,
+      isEarlier: true,
+      attempts,
+      baseOffsets: [],
+    };
     earlier.set(`${partition.number} ${batch.header.baseOffset} ${batch.content}`, sent);
   };
   for (const [partition, { batches }] of before)

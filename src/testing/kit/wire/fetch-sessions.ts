@@ -4,7 +4,7 @@
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { isFlexible } from "../../../protocol/wire/frame.js";
-import type { Request } from "./lazily-decoded-request.js";
+import type { LazyRequest } from "./lazy-request.js";
 import type { Naming, Target } from "./find-and-edit-resources.js";
 
 /** Exceeds the default session cache size of five brokers combined. Beyond it, the oldest session is evicted. */
@@ -23,7 +23,7 @@ export class FetchSessions {
   constructor(private readonly naming: Naming) {}
 
   /** Returns the partitions that an incremental Fetch covers, or null unless it continues a known session. */
-  targetsOf(request: Request, broker: string): readonly Target[] | null {
+  targetsOf(request: LazyRequest, broker: string): readonly Target[] | null {
     const known = this.#continued(request, broker);
     if (known === undefined) return null;
     const targets = Array.from(apply(request, new Map(known)).values(), ({ topic, topicId, partition }) => {
@@ -35,7 +35,7 @@ export class FetchSessions {
   }
 
   /** @param response the broker's response, without the length prefix */
-  onResponse(request: Request, response: Buffer, broker: string): void {
+  onResponse(request: LazyRequest, response: Buffer, broker: string): void {
     if (request.api !== "Fetch" || request.version < SESSIONS_SINCE) return;
     // The session id follows the correlation id, empty tagged fields (if flexible), throttle time and error code.
     const id = response.readInt32BE(isFlexible(request.header.apiKey, request.version) ? 11 : 10);
@@ -48,13 +48,13 @@ export class FetchSessions {
     if (oldest !== undefined && this.#sessions.size > SESSIONS_MAX) this.#sessions.delete(oldest);
   }
 
-  #continued(request: Request, broker: string): Partitions | undefined {
+  #continued(request: LazyRequest, broker: string): Partitions | undefined {
     const fetch = request.as("Fetch");
     return fetch === null || fetch.sessionEpoch <= 0 ? undefined : this.#sessions.get(`${broker}/${fetch.sessionId}`);
   }
 }
 
-function apply(request: Request, session: Partitions): Partitions {
+function apply(request: LazyRequest, session: Partitions): Partitions {
   const { topics = [], forgottenTopicsData = [] } = request.as("Fetch") ?? {};
   const keyOf = ({ topic, topicId }: Topic, partition: number) => `${topic}/${topicId}/${partition}`;
   for (const one of forgottenTopicsData) for (const partition of one.partitions) session.delete(keyOf(one, partition));

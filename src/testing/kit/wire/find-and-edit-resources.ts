@@ -3,8 +3,8 @@
  * response.
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
-import type { Level, Place } from "./resource-field-paths.js";
-import type { Body } from "./lazily-decoded-request.js";
+import type { Level, FieldPath } from "./resource-field-paths.js";
+import type { Body } from "./lazy-request.js";
 
 /** A group, topic or partition that a request refers to. */
 export interface Target {
@@ -35,10 +35,10 @@ export function targetsIn(
   naming: Naming,
 ): readonly Target[] {
   const [level, ...inner] = levels;
-  const place = level?.[side] ?? null;
-  if (level === undefined || place === null || namesNoGroups(message)) return [root];
-  const found = entriesOf(message, place).flatMap((entry) => {
-    const own = identify(entry, level, place);
+  const fieldPath = level?.[side] ?? null;
+  if (level === undefined || fieldPath === null || namesNoGroups(message)) return [root];
+  const found = entriesOf(message, fieldPath).flatMap((entry) => {
+    const own = identify(entry, level, fieldPath);
     if (own === null) return [];
     const name = own.topic === undefined && own.topicId !== undefined ? naming.topicName(own.topicId) : null;
     const target = { ...root, ...own, ...(name === null ? {} : { topic: name }), depth: root.depth + 1 };
@@ -50,14 +50,14 @@ export function targetsIn(
 /** The request without these targets; null if nothing is left. */
 export function without(request: Body, levels: readonly Level[], targets: readonly Target[]): Body | null {
   const [level, ...inner] = levels;
-  const place = level?.request ?? null;
-  if (level === undefined || place === null) return null;
-  const left = entriesOf(request, place).flatMap((entry) => {
-    const own = identify(entry, level, place);
+  const fieldPath = level?.request ?? null;
+  if (level === undefined || fieldPath === null) return null;
+  const left = entriesOf(request, fieldPath).flatMap((entry) => {
+    const own = identify(entry, level, fieldPath);
     const within = targets.filter((target) => isSame(own, target, level));
     return within.length === 0 ? [entry] : (without(asBody(entry), inner, within) ?? []);
   });
-  return left.length === 0 ? null : { ...request, [place[0]]: left };
+  return left.length === 0 ? null : { ...request, [fieldPath[0]]: left };
 }
 
 /** Sets `error` in the target's entry at the last of `levels`, and adds the entry if it is missing. */
@@ -81,8 +81,8 @@ function namesNoGroups(message: Body): boolean {
   return (message["keyType"] ?? 0) !== 0;
 }
 
-function entriesOf(message: Body, [list]: Place): readonly unknown[] {
-  return (message[list] ?? []) as readonly unknown[]; // a `Place` always names an array field
+function entriesOf(message: Body, [list]: FieldPath): readonly unknown[] {
+  return (message[list] ?? []) as readonly unknown[]; // a `FieldPath` always names an array field
 }
 
 function asBody(entry: unknown): Body {
@@ -91,7 +91,7 @@ function asBody(entry: unknown): Body {
 
 type Identity = Omit<Target, "depth">;
 
-function identify(entry: unknown, { kind, only = {} }: Level, [, key]: Place): Identity | null {
+function identify(entry: unknown, { kind, only = {} }: Level, [, key]: FieldPath): Identity | null {
   const fields = asBody(entry);
   if (Object.entries(only).some(([name, value]) => fields[name] !== value)) return null;
   const value = key === undefined ? entry : fields[key];

@@ -4,14 +4,14 @@ import { errorResponse } from "../../../broker/server/error-responses.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
 import { hasShareSession, levelsOf } from "./resource-field-paths.js";
-import { type Request, withoutLength } from "./lazily-decoded-request.js";
+import { type LazyRequest, withoutLength } from "./lazy-request.js";
 import { withError, without } from "./find-and-edit-resources.js";
 import type { ErrorStrike, Ruled } from "./fault-matching.js";
 
 type Errors = readonly ErrorStrike<Ruled>[];
 
 /** Returns the frame to forward to the broker, without the items that should fail, or null to forward nothing. */
-export function requestDespite(errors: Errors, request: Request, frame: Buffer): Buffer | null {
+export function requestDespite(errors: Errors, request: LazyRequest, frame: Buffer): Buffer | null {
   const { api, version, body } = request;
   const unhandled = errors.filter(({ fault }) => !fault.rule.isHandled);
   if (errors.length === 0 || body === null) return frame;
@@ -34,7 +34,7 @@ export function requestDespite(errors: Errors, request: Request, frame: Buffer):
  * Returns the response with the errors injected.
  * @param response the broker's response, or null if the request was not forwarded
  */
-export function responseWith(errors: Errors, request: Request, response: Buffer | null): Buffer | null {
+export function responseWith(errors: Errors, request: LazyRequest, response: Buffer | null): Buffer | null {
   const whole = errors.find(({ depth }) => depth === 0);
   const frame = whole === undefined ? response : wholeRequestError(request, whole.error);
   const partial = errors.filter(({ depth }) => depth > 0);
@@ -54,7 +54,7 @@ export function responseWith(errors: Errors, request: Request, response: Buffer 
   return request.respond(body);
 }
 
-function wholeRequestError(request: Request, error: ErrorName): Buffer | null {
+function wholeRequestError(request: LazyRequest, error: ErrorName): Buffer | null {
   const code = errorCode(error);
   if (request.api === "Fetch") return request.respond({ errorCode: code, sessionId: 0 });
   if (request.api === "ApiVersions" && error === "UNSUPPORTED_VERSION")

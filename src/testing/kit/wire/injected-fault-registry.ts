@@ -164,10 +164,10 @@ export class Faults {
    */
   strike(facts: Facts, eligible: (fault: LiveFault) => boolean): FaultMatch<LiveFault> | null {
     if (this.#all.length === 0) return null;
-    const verdict = matchFaults(this.active.filter(eligible), facts);
-    for (const [fault, miss] of verdict.misses) fault.miss(miss);
-    for (const fault of verdict.struck) fault.take();
-    return verdict.struck.length === 0 ? null : verdict;
+    const match = matchFaults(this.active.filter(eligible), facts);
+    for (const [fault, miss] of match.misses) fault.miss(miss);
+    for (const fault of match.struck) fault.take();
+    return match.struck.length === 0 ? null : match;
   }
 
   /** Removes all faults, and returns an explanation for each fault that never triggered. */

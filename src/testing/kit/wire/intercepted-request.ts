@@ -5,11 +5,11 @@ import type { Faults, LiveFault } from "./injected-fault-registry.js";
 import type { FetchSessions } from "./fetch-sessions.js";
 import { requestDespite, responseWith } from "./injected-errors.js";
 import { isKnownByResponse, levelsOf } from "./resource-field-paths.js";
-import type { Members, Peer } from "./group-member-tracker.js";
+import type { MemberTracker, Peer } from "./member-tracker.js";
 import type { Fate, Outcome, Interception, RequestState } from "./interceptor-interfaces.js";
-import type { Rebalances } from "./endless-rebalance-fault.js";
-import type { Recording } from "./traffic-recorder.js";
-import { type Request, withoutLength } from "./lazily-decoded-request.js";
+import type { EndlessRebalances } from "./endless-rebalances.js";
+import type { TrafficRecorder } from "./traffic-recorder.js";
+import { type LazyRequest, withoutLength } from "./lazy-request.js";
 import { type Naming, rootOf, type Target, targetsIn } from "./find-and-edit-resources.js";
 import type { FaultMatch } from "./fault-matching.js";
 
@@ -18,10 +18,10 @@ export interface Shared {
   readonly clock: Clock;
   readonly naming: Naming;
   readonly faults: Faults;
-  readonly recording: Recording;
-  readonly members: Members;
+  readonly recording: TrafficRecorder;
+  readonly members: MemberTracker;
   readonly sessions: FetchSessions;
-  readonly rebalances: Rebalances;
+  readonly rebalances: EndlessRebalances;
 }
 
 export interface Origin extends Pick<Exchange, "connection" | "broker"> {
@@ -29,7 +29,7 @@ export interface Origin extends Pick<Exchange, "connection" | "broker"> {
 }
 
 export interface Arrival {
-  readonly request: Request;
+  readonly request: LazyRequest;
   /** The request frame, including the length prefix. */
   readonly frame: Buffer;
   readonly state: RequestState;
@@ -41,12 +41,12 @@ export class InterceptedRequest implements Interception {
   readonly forward: Buffer | null;
   readonly awaitsBroker: boolean;
   readonly fate: Fate;
-  readonly #request: Request;
+  readonly #request: LazyRequest;
   readonly #hasResponse: boolean;
   readonly #exchange: Exchange;
   /** The number of the latest fault that has already been matched against this request. */
-  readonly #judgedBy: number;
-  #verdict: FaultMatch<LiveFault> | null = null;
+  readonly #matchedBy: number;
+  #faultMatch: FaultMatch<LiveFault> | null = null;
   #hasLanded = false;
 
   constructor(
@@ -58,17 +58,17 @@ export class InterceptedRequest implements Interception {
     const { connection, broker, peer } = origin;
     this.#request = request;
     this.#hasResponse = request.hasResponse;
-    const isJudged = (state === "open" || state === "silent") && !isKnownByResponse(request.api);
-    this.#judgedBy = isJudged ? shared.faults.latest : 0;
-    if (isJudged) this.#judge(null, state, 0);
+    const isCheckable = (state === "open" || state === "silent") && !isKnownByResponse(request.api);
+    this.#matchedBy = isCheckable ? shared.faults.latest : 0;
+    if (isCheckable) this.#matchFaults(null, state, 0);
 
-    const { errors = [], loss = null } = this.#verdict ?? {};
+    const { errors = [], loss = null } = this.#faultMatch ?? {};
     // No response can follow a dropped response, so this request is not forwarded.
-    const wouldOvertake = state === "silent" && isJudged && loss === null && this.#hasResponse;
+    const wouldOvertake = state === "silent" && isCheckable && loss === null && this.#hasResponse;
     const isLost = wouldOvertake || state === "closing" || loss?.rule.isHandled === false;
     this.forward = isLost ? null : requestDespite(errors, request, frame);
     this.awaitsBroker = this.forward !== null && this.#hasResponse;
-    this.fate = wouldOvertake || state === "closing" ? "close" : fateOf(this.#verdict, this.#hasResponse);
+    this.fate = wouldOvertake || state === "closing" ? "close" : fateOf(this.#faultMatch, this.#hasResponse);
 
     const sentMs = shared.clock.nowMs();
     const open = { response: null, endedMs: Infinity, isForwarded: false, isInjected: false };
@@ -90,14 +90,14 @@ export class InterceptedRequest implements Interception {
   outcome(original: Buffer | null, state: "open" | "silent"): Outcome {
     const request = this.#request;
     if (original !== null) this.#onResponse(withoutLength(original), state);
-    const { errors = [], struck = [], loss = null } = this.#verdict ?? {};
+    const { errors = [], struck = [], loss = null } = this.#faultMatch ?? {};
     const isEndless = this.#rebalance !== undefined;
     const rebalanced = original === null ? null : this.shared.rebalances.respond(request, original, { isEndless });
     const response = this.#hasResponse ? responseWith(errors, request, rebalanced) : null;
     this.#exchange.isInjected = response !== original || (!this.#hasResponse && errors.length > 0);
     this.#land();
     return {
-      fate: this.fate === "send" ? fateOf(this.#verdict, this.#hasResponse) : this.fate,
+      fate: this.fate === "send" ? fateOf(this.#faultMatch, this.#hasResponse) : this.fate,
       response,
       delayMs: () => struck.reduce((sum, fault) => sum + (fault.state === "cleared" ? 0 : fault.rule.delayMs), 0),
       isCleared: () => loss?.state === "cleared",
@@ -113,7 +113,7 @@ export class InterceptedRequest implements Interception {
   }
 
   get #rebalance(): LiveFault | undefined {
-    return this.#verdict?.struck.find(({ rule }) => rule.effect.is === "rebalance");
+    return this.#faultMatch?.struck.find(({ rule }) => rule.effect.is === "rebalance");
   }
 
   get #brokerKey(): string {
@@ -124,13 +124,13 @@ export class InterceptedRequest implements Interception {
     const { members, sessions, clock } = this.shared;
     const request = this.#request;
     // Match faults added while a Fetch was waiting, so that its records do not bypass them.
-    if (this.#verdict === null && (request.api === "Fetch" || isKnownByResponse(request.api)))
-      this.#judge(request.api === "Fetch" ? null : response, state, this.#judgedBy);
+    if (this.#faultMatch === null && (request.api === "Fetch" || isKnownByResponse(request.api)))
+      this.#matchFaults(request.api === "Fetch" ? null : response, state, this.#matchedBy);
     sessions.onResponse(request, response, this.#brokerKey);
     members.onResponse(request, response, this.origin.peer, clock.nowMs());
   }
 
-  #judge(response: Buffer | null, state: RequestState, after: number): void {
+  #matchFaults(response: Buffer | null, state: RequestState, after: number): void {
     const { api, version, header } = this.#request;
     let targets: readonly Target[] | undefined;
     const facts = {
@@ -143,7 +143,7 @@ export class InterceptedRequest implements Interception {
     };
     // After a dropped response, a client that expects a response can observe no effect other than another drop.
     const isVisible = ({ rule }: LiveFault) => state !== "silent" || !this.#hasResponse || rule.effect.is === "drop";
-    this.#verdict = this.shared.faults.strike(facts, (fault) => fault.number > after && isVisible(fault));
+    this.#faultMatch = this.shared.faults.strike(facts, (fault) => fault.number > after && isVisible(fault));
   }
 
   /** Returns the request's groups, topics or partitions. A malformed request has none, and is left to the broker. */
@@ -161,13 +161,13 @@ export class InterceptedRequest implements Interception {
   #land(): void {
     if (this.#hasLanded) return;
     this.#hasLanded = true;
-    for (const fault of this.#verdict?.struck ?? []) fault.land();
+    for (const fault of this.#faultMatch?.struck ?? []) fault.land();
   }
 }
 
-function fateOf(verdict: FaultMatch<LiveFault> | null, hasResponse: boolean): Fate {
-  const loss = verdict?.loss?.rule.effect.is;
+function fateOf(match: FaultMatch<LiveFault> | null, hasResponse: boolean): Fate {
+  const loss = match?.loss?.rule.effect.is;
   if (hasResponse) return loss === "drop" || loss === "close" || loss === "cut" ? loss : "send";
   // With acks=0, an error closes the connection, as in Kafka, and there is no response to drop.
-  return loss === "close" || loss === "cut" || (verdict?.errors.length ?? 0) > 0 ? "close" : "send";
+  return loss === "close" || loss === "cut" || (match?.errors.length ?? 0) > 0 ? "close" : "send";
 }

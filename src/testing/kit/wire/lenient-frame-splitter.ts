@@ -9,7 +9,7 @@ export type Piece =
   /** Unparsed data, starting at the first invalid length prefix. */
   | { readonly is: "raw"; readonly bytes: Buffer };
 
-export class Frames {
+export class LenientFrameSplitter {
   readonly #length = Buffer.alloc(LENGTH_BYTES);
   #frame: Buffer | null = null;
   #filled = 0;

@@ -7,7 +7,7 @@
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../../platform/world/network.js";
 import type { TlsPeer } from "../../../platform/world/tls-option-types.js";
-import { Frames, LENGTH_BYTES } from "./lenient-frame-splitter.js";
+import { LenientFrameSplitter, LENGTH_BYTES } from "./lenient-frame-splitter.js";
 import { ForwardingQueue } from "./forwarding-queue.js";
 import {
   type Inspector,
@@ -37,14 +37,14 @@ export class ProxyConnection implements Connection {
   #onEnd: (end: ConnectionEnd) => void = nothing;
   #onDrain: () => void = nothing;
 
-  readonly #requests = new Frames(REQUEST_MAX_BYTES);
+  readonly #requests = new LenientFrameSplitter(REQUEST_MAX_BYTES);
   /**
    * Bytes of the incomplete request already forwarded. Early forwarding lets the broker reject a request by its length.
    */
   #begunBytes = 0;
   readonly #inbox = new ForwardingQueue();
 
-  readonly #responses = new Frames(Infinity);
+  readonly #responses = new LenientFrameSplitter(Infinity);
   readonly #slots: Slot[] = [];
   #slotsBytes = 0;
   #timer: Timer | null = null;

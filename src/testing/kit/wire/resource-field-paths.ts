@@ -1,19 +1,19 @@
 /** Where the messages of each API list groups, topics and partitions, and where clients look for an error. */
 import { APIS, type ApiName } from "../../../protocol/wire/supported-apis.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { Body } from "./lazily-decoded-request.js";
+import type { Body } from "./lazy-request.js";
 
 export type Kind = "group" | "topic" | "partition";
 
 /** The name of an array field, and of the key field of its entries. Without a key, the entries are names or numbers. */
-export type Place = readonly [list: string, key?: string];
+export type FieldPath = readonly [list: string, key?: string];
 
 /** One nesting level of a message: its array of groups, topics or partitions. */
 export interface Level {
   readonly kind: Kind;
   /** Null if only responses have this level. */
-  readonly request: Place | null;
-  readonly response: Required<Place>;
+  readonly request: FieldPath | null;
+  readonly response: Required<FieldPath>;
   /** Restricts the level to entries with these field values. */
   readonly only?: Body;
   /** Fields of an entry with an error, where they differ from the defaults. */
@@ -24,7 +24,7 @@ export interface Level {
 
 const level =
   (kind: Kind) =>
-  (request: Place | null, response: Required<Place>, rest: Partial<Level> = {}): Level => ({
+  (request: FieldPath | null, response: Required<FieldPath>, rest: Partial<Level> = {}): Level => ({
     kind,
     request,
     response,

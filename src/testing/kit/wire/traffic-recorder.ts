@@ -1,7 +1,7 @@
 /** Records requests and responses for the client history, up to a size limit. */
 import type { ApiName, OwnApiName } from "../../../protocol/wire/supported-apis.js";
 import type { Exchange } from "../recorded-traffic-types.js";
-import { Request } from "./lazily-decoded-request.js";
+import { LazyRequest } from "./lazy-request.js";
 
 export interface Limits {
   readonly bytes: number;
@@ -17,7 +17,7 @@ const SECRET: ReadonlySet<ApiName | OwnApiName> = new Set([
   "AlterUserScramCredentials",
 ]);
 
-export class Recording {
+export class TrafficRecorder {
   /** The exchanges in request order, or null once a limit has been exceeded. */
   #kept: Set<Exchange> | null = new Set();
   #bytes = 0;
@@ -73,7 +73,7 @@ export class Recording {
 
 /** Whether the exchange carried no new information, such as a routine heartbeat or an empty fetch. */
 function isIdle({ request: frame, response }: Exchange): boolean {
-  const request = Request.read(frame);
+  const request = LazyRequest.read(frame);
   if (request === null || response === null) return false;
   if (request.api === "ApiVersions") return true;
   if (request.api === "Heartbeat") return request.responseAs("Heartbeat", response)?.errorCode === 0;

@@ -4,7 +4,7 @@ import type { HostWorld } from "../../../platform/host/create-real-world.js";
 import type { Configuration, Profile } from "./benchmarked-configurations.js";
 import type { Processes } from "./child-process-tracker.js";
 import type { FaultOutcome, Measurement, MetricId, Timeline } from "./benchmark-result-types.js";
-import type { CoordinationService } from "./zookeeper-ensemble.js";
+import type { CoordinationService } from "./coordination-service.js";
 
 export interface Lab {
   readonly world: HostWorld;
@@ -102,7 +102,7 @@ export function rounded(value: number): number {
 /** Polls until `ask` returns neither null, undefined nor false. */
 export async function until<T>(
   { clock }: Pick<HostWorld, "clock">,
-  { withinMs, lookMs = 20 }: { readonly withinMs: number; readonly lookMs?: number },
+  { withinMs, pollMs = 20 }: { readonly withinMs: number; readonly pollMs?: number },
   what: string,
   ask: () => Promise<T | null | undefined | false> | T | null | undefined | false,
 ): Promise<T> {
@@ -111,6 +111,6 @@ export async function until<T>(
     const result = await ask();
     if (result !== null && result !== undefined && result !== false) return result;
     if (clock.nowMs() > endMs) throw new Error(`timed out after ${withinMs / 1000} s, waiting until ${what}`);
-    await clock.sleep(lookMs);
+    await clock.sleep(pollMs);
   }
 }

@@ -1,7 +1,7 @@
 /** The conditions of a measurement: machine, disk, load and versions. */
 import { machineFacts, runtimeVersion } from "../../../platform/host/process/benchmark-machine-specs.js";
 import { machineCpu } from "../../../platform/host/process/cpu-memory-usage.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Conditions } from "./benchmark-result-types.js";
 
 const APPENDS = 200;

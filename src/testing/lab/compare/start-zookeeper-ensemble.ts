@@ -1,13 +1,13 @@
 /** Starts the coordination service of an arm. */
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { pathBeside } from "../../../platform/host/process/args-env-stdio.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { findZooKeeper } from "../locate-zookeeper-jars.js";
 import { startRealZooKeeper } from "../apache-zookeeper-launcher.js";
-import { ZooKeeperServerProcess } from "../zookeeper-child-process.js";
+import { ZooKeeperServerProcess } from "../zookeeper-server-process.js";
 import type { Lab } from "./experiment-context.js";
 import type { Arm, FaultArm } from "./benchmark-result-types.js";
-import { CoordinationService } from "./zookeeper-ensemble.js";
+import { CoordinationService } from "./coordination-service.js";
 
 const HOST = "127.0.0.1";
 const SERVERS = 3;
@@ -39,10 +39,12 @@ export async function startService(lab: Lab, arm: Arm, name: string): Promise<Co
 /** Starts an ensemble of built-in ZooKeeper servers, each as a `kontiki zookeeper` process. */
 async function startOurs({ world, processes, profile, directory }: Lab, name: string): Promise<CoordinationService> {
   const ports = await freePorts(2 * SERVERS);
-  const places = ports.slice(0, SERVERS).map((port, i) => ({ id: i + 1, port, quorumPort: ports[SERVERS + i] ?? 0 }));
-  const ensemble = places.map(({ id, port, quorumPort }) => `${id}@${HOST}:${port}:${quorumPort}`).join(",");
+  const addresses = ports
+    .slice(0, SERVERS)
+    .map((port, i) => ({ id: i + 1, port, quorumPort: ports[SERVERS + i] ?? 0 }));
+  const ensemble = addresses.map(({ id, port, quorumPort }) => `${id}@${HOST}:${port}:${quorumPort}`).join(",");
   const [tick, election] = [profile.tickMs, profile.leaderMs("zookeeper-design")];
-  const options = places.map(({ id, port }) => ({
+  const options = addresses.map(({ id, port }) => ({
     ...{ id, host: HOST, port, data: `${directory}/${name}/${id}` },
     ...{ ensemble, tick, election },
   }));

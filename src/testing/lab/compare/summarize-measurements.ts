@@ -28,7 +28,7 @@ import {
   type Scatter,
   UNKNOWN_SCATTER,
 } from "./summary/statistics.js";
-import type { Row, Figures, PhaseTime, Verdict, Versus } from "./summary/metric-comparison-row.js";
+import type { Row, Figures, PhaseTime, ComparisonResult, Versus } from "./summary/metric-comparison-row.js";
 
 export interface Summary {
   /** The measured arms. The others are compared with the first one. */
@@ -96,14 +96,14 @@ function versusOf(metric: Metric, base: Figures, one: Figures, noise: readonly n
   if (COUNTED.includes(metric.id) && base.median > 0 && one.median > 0) {
     const ratio = one.median / base.median;
     const outcome = ratio === 1 ? "alike" : ratio > 1 ? "more" : "less";
-    return { arm, ratio, noise: 0, rounds, verdict: verdictOf(metric, outcome) };
+    return { arm, ratio, noise: 0, rounds, result: resultOf(metric, outcome) };
   }
   const { outcome, ...found } = compare(base.samples, one.samples, noise, scatter);
   // The rounds decide whether a difference is significant, but readers must be able to check the ratio.
   const ratio = found.ratio === null ? null : one.median / base.median;
   const isConsistent = outcome === "open" || outcome === (one.median > base.median ? "more" : "less");
   const decided = isConsistent ? outcome : byRanges(base, one, rounds);
-  return { arm, ...found, ratio, rounds, verdict: verdictOf(metric, decided) };
+  return { arm, ...found, ratio, rounds, result: resultOf(metric, decided) };
 }
 
 /**
@@ -115,7 +115,7 @@ function byRanges(base: Figures, one: Figures, rounds: number): Comparison["outc
   return one.min > base.max ? "more" : "less";
 }
 
-function verdictOf(metric: Metric, outcome: Comparison["outcome"]): Verdict {
+function resultOf(metric: Metric, outcome: Comparison["outcome"]): ComparisonResult {
   if (outcome === "open") return "open";
   if (outcome === "alike") return "tie";
   return outcome === metric.better ? "better" : "worse";

@@ -5,7 +5,7 @@
  *     node 2 ──▶ relay of node 1 ──▶ node 1        the client is identified by its local port
  */
 import { type Connection, type Listener, NetworkFault } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 
 /**
  * Identifies a node or a multi-process service. Null for a process that is never isolated, such as the benchmark

@@ -14,7 +14,7 @@ import { wrapped } from "../../../platform/base/word-wrap.js";
 import type { Conditions, FaultArm, FaultOutcome, Results } from "./benchmark-result-types.js";
 import { measuredArms, summarize, type Summary } from "./summarize-measurements.js";
 import type { Row } from "./summary/metric-comparison-row.js";
-import { type Cause, causeText, placeText } from "./summary/performance-gap-attribution.js";
+import { type Cause, causeText, causeCaseText } from "./summary/performance-gap-attribution.js";
 import { explainDifferences } from "./summary/explain-differences.js";
 import { failoverTables, STAGES_LEGEND } from "./summary/failover-tables.js";
 import { conclusionsOf } from "./summary/conclusions.js";
@@ -125,11 +125,11 @@ function cells(row: Row, { arms, compared }: Summary): readonly Cell[] {
     const one = row.figures.find((figures) => figures.arm === arm);
     return { figure: one === undefined ? "-" : valueText(one.median, row.metric.unit) };
   });
-  const verdicts = compared.map((arm) => {
+  const results = compared.map((arm) => {
     const one = row.versus.find((versus) => versus.arm === arm);
     return one === undefined ? "-" : versusText(one, row.metric);
   });
-  return [...values, ...verdicts];
+  return [...values, ...results];
 }
 
 /** A long label is wrapped, with the figures on its last line. */
@@ -146,11 +146,11 @@ function upper(name: string): string {
 
 function causesText(causes: readonly Cause[]): string {
   const largest = causes.filter((cause) => !causes.some((other) => isSameAtLarger(cause, other)));
-  const places = new Set(largest.map(placeText));
-  const lines = [...places].flatMap((place) => [
-    `${place}, with one property turned off at a time:`,
+  const caseNames = new Set(largest.map(causeCaseText));
+  const lines = [...caseNames].flatMap((caseName) => [
+    `${caseName}, with one property turned off at a time:`,
     ...largest
-      .filter((cause) => placeText(cause) === place)
+      .filter((cause) => causeCaseText(cause) === caseName)
       .flatMap((cause) => wrapped(causeText(cause), WIDTH - 4).map((line, i) => `${i === 0 ? "  " : "    "}${line}`)),
   ]);
   return lines.join("\n");

@@ -8,7 +8,7 @@ import { startController } from "../../../node/controller-role.js";
 import type { ControllerThreadData } from "../../../node/controller-thread.js";
 import { Settings } from "../../../node/settings.js";
 import { openLog } from "../../../platform/host/logging/logger.js";
-import { RpcHub } from "../../../platform/host/rpc/stream-router.js";
+import { RpcHub } from "../../../platform/host/rpc/rpc-hub.js";
 import { threadSide, type ThreadSide } from "../../../platform/host/threads/thread.js";
 import { makeWorld } from "../../../platform/host/create-real-world.js";
 import type { ClusterImage } from "../../../controller/metadata/image-implementation.js";

@@ -4,7 +4,7 @@
  */
 import "../../../platform/host/process/launch.js";
 import { machineMs } from "../../../platform/host/cross-process-monotonic-clock.js";
-import type { MetricSnapshot } from "../../../platform/host/metrics/scrape-collector.js";
+import type { MetricSnapshot } from "../../../platform/host/metrics/host-meter.js";
 import { onParentMessage, sendToParent } from "../../../platform/host/process/parent-exit-and-ipc.js";
 import {
   commandLine,
@@ -15,9 +15,9 @@ import {
   pathBeside,
 } from "../../../platform/host/process/args-env-stdio.js";
 import { openLog, type LogSink } from "../../../platform/host/logging/logger.js";
-import type { Carrier } from "../../../platform/world/rpc-transport-adapter.js";
-import { RpcHub } from "../../../platform/host/rpc/stream-router.js";
-import { PortCarrier } from "../../../platform/host/rpc/message-port.js";
+import type { Carrier } from "../../../platform/world/carrier-rpc.js";
+import { RpcHub } from "../../../platform/host/rpc/rpc-hub.js";
+import { PortCarrier } from "../../../platform/host/rpc/port-carrier.js";
 import { startThread } from "../../../platform/host/threads/thread.js";
 import { makeWorld, type HostWorld } from "../../../platform/host/create-real-world.js";
 import { uuid } from "../../../platform/base/branded-id-types.js";
@@ -28,9 +28,9 @@ import { processConfig, type ZooKeeperNodeConfig } from "../../../node/process-c
 import { readSettings } from "../../../node/settings.js";
 import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { FullMetadataPush } from "./full-metadata-push.js";
-import { MetadataNode } from "./metadata-only-broker.js";
+import { MetadataNode } from "./metadata-node.js";
 
 export interface Question {
   readonly id: number;
@@ -48,7 +48,7 @@ interface Running {
 }
 
 async function run(): Promise<void> {
-  // The argument comes from metadata-only-cluster.ts, and holds node settings and benchmark switches.
+  // The argument comes from metadata-cluster.ts, and holds node settings and benchmark switches.
   const given = JSON.parse(commandLine()[0] ?? "") as readonly (readonly [string, string])[];
   const log = openLog({ level: "info" });
   onUncaughtError((error) => fail(log, error));
@@ -69,15 +69,15 @@ async function run(): Promise<void> {
     counters: async () => summed(await metrics()),
   });
   const port = await openLivenessPort(world);
-  const place = { host: "127.0.0.1", port };
+  const address = { host: "127.0.0.1", port };
   coordination.start({
     clusterId: "",
     nodeId: config.nodeId,
     incarnation: world.random.uuid(),
     // A fake log directory id that is stable across restarts.
     directories: [uuid(`${"D".repeat(20)}${config.nodeId}A`)],
-    listeners: [{ name: "PLAINTEXT", ...place, protocol: "PLAINTEXT" }],
-    nodePort: place,
+    listeners: [{ name: "PLAINTEXT", ...address, protocol: "PLAINTEXT" }],
+    nodePort: address,
     rack: null,
     previousBrokerEpoch: -1n,
     cleanShutdown: false,

@@ -1,6 +1,6 @@
 /** Applies the same membership changes to either kind of consumer group, and measures the cost of each change. */
 import type { Clock } from "../../../platform/world/clock.js";
-import { coverage, type Coverage, type Ownerships } from "./partition-ownership-history.js";
+import { coverage, type Coverage, type OwnershipHistory } from "./ownership-history.js";
 
 /** A group member, which starts joining as soon as it is created. */
 export interface Member {
@@ -34,7 +34,7 @@ export interface Counts {
 }
 
 export interface Group {
-  readonly ownerships: Ownerships;
+  readonly ownerships: OwnershipHistory;
   /** The members that each assignment was computed for, in order. */
   readonly assignedFor: readonly string[];
   join(): Promise<Member>;

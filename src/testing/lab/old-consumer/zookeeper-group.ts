@@ -16,10 +16,10 @@
  *
  * Unlike the original, a member reads offsets only after claiming a partition, so that it cannot miss the last commit.
  */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { ZkResult, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { Counts, Group, Member } from "./measure-rebalance-cost.js";
-import { Ownerships, rangesOf } from "./partition-ownership-history.js";
+import { OwnershipHistory, rangesOf } from "./ownership-history.js";
 
 const GROUP = "/consumers/readers";
 /** Each member and each owned partition has an ephemeral znode. */
@@ -46,7 +46,7 @@ export async function createNodes(zookeeper: ZooKeeper, partitions: number): Pro
 }
 
 export class ZooKeeperGroup implements Group {
-  readonly ownerships: Ownerships;
+  readonly ownerships: OwnershipHistory;
   readonly assignedFor: string[] = [];
   readonly sessions: ZooKeeper[] = [];
   readonly tally = { rebalances: 0, failed: 0, gaveUp: 0 };
@@ -56,7 +56,7 @@ export class ZooKeeperGroup implements Group {
     readonly connect: () => ZooKeeper,
     readonly backoffMs: number,
   ) {
-    this.ownerships = new Ownerships(world.clock);
+    this.ownerships = new OwnershipHistory(world.clock);
   }
 
   join(): Promise<Member> {
@@ -87,7 +87,7 @@ export class ZooKeeperMember implements Member {
   /** The group has changed since the last rebalance began. */
   #isStale = false;
   #isGone = false;
-  #lane: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
 
   constructor(
     readonly world: World,
@@ -142,11 +142,11 @@ export class ZooKeeperMember implements Member {
 
   /** Runs one task at a time. A task that an expiry interrupts is dropped: the next session begins with a rebalance. */
   #enqueue(task: () => Promise<void>): Promise<void> {
-    this.#lane = this.#lane.then(task).catch((error: unknown) => {
+    this.#queue = this.#queue.then(task).catch((error: unknown) => {
       if (!(error instanceof SessionExpired)) throw error;
     });
-    this.world.own(this.#lane, "a member without a coordinator");
-    return this.#lane;
+    this.world.own(this.#queue, "a member without a coordinator");
+    return this.#queue;
   }
 
   #onChange(): void {

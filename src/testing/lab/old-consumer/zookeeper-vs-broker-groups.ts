@@ -7,12 +7,12 @@ import { startOwnZooKeeper } from "../../../node/embedded-zookeeper.js";
 import { openLog } from "../../../platform/host/logging/logger.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../../platform/host/disk/temporary-directories.js";
 import type { Remote } from "../../../platform/world/network.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { checkSession } from "../zookeeper-connectivity-check.js";
-import { CoordinatedGroup } from "./broker-coordinated-group.js";
+import { CoordinatedGroup } from "./coordinated-group.js";
 import { type Cost, EVENTS, type Group, measure } from "./measure-rebalance-cost.js";
 import { createNodes, ZooKeeperGroup } from "./zookeeper-group.js";
 

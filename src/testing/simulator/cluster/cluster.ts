@@ -6,7 +6,7 @@ import type { MachineHalt } from "../../sim-host/machine.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Simulation } from "../../sim-host/simulation.js";
 import type { Plan } from "../plan/plan-schema.js";
-import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./zookeeper-ensemble-member.js";
+import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./ensemble-member.js";
 import type { Host } from "./auto-restarting-process.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "./node.js";
 

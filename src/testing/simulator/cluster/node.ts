@@ -8,9 +8,9 @@ import { readSettings } from "../../../node/settings.js";
 import type { Reserve } from "../../../broker/log/directory/free-space-levels.js";
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
-import type { SimWorld } from "../../sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../sim-host/sim-world.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
-import type { BrokerSession } from "../../../controller/coordination/broker-session-client.js";
+import type { BrokerSessionClient } from "../../../controller/coordination/broker-session-client.js";
 import { zookeeperSession, type ZooKeeperMembership } from "../../../controller/zookeeper/coordination/membership.js";
 import type { Host } from "./auto-restarting-process.js";
 
@@ -24,7 +24,7 @@ export interface Incarnation {
   /** In ZooKeeper mode, both roles share one World. */
   readonly worlds: { readonly controller: SimWorld; readonly broker: SimWorld };
   /** The broker's ZooKeeper session. Null in Raft mode, and until the broker starts. */
-  zookeeper: BrokerSession<ZooKeeperMembership> | null;
+  zookeeper: BrokerSessionClient<ZooKeeperMembership> | null;
   /** Null until started, and for a broker without this role. */
   controller: ControllerRole | null;
   broker: BrokerRole | null;

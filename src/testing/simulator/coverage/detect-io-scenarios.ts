@@ -1,6 +1,6 @@
 /** Detects the coverage points that are visible in disk and network I/O. Clients and the oracle report the others. */
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import type { Run } from "../run-types.js";
 import { watchMetadata } from "./detect-metadata-scenarios.js";
 import { watchQuorum } from "./detect-raft-scenarios.js";

@@ -1,5 +1,5 @@
 /** Detects metadata coverage points in committed records and in controller responses. */
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import type { Run } from "../run-types.js";
 import type { CoveragePoint } from "./rare-scenario-list.js";
 

@@ -1,5 +1,5 @@
 /** Detects Raft coverage points in the quorum's files and messages. */
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import { memberKey, type Membership, NO_MEMBERS } from "../../../controller/raft/types.js";
 import type { EntryFact } from "../probes/raft-files-probe.js";
 import type { RaftMessage } from "../probes/decode-raft-message.js";

@@ -1,5 +1,5 @@
 /** Detects the coverage points of tiered storage. */
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import type { Run } from "../run-types.js";
 
 export function watchTiers(run: Run, { tiers, logs, clients, controllers, metadata }: Probes): void {

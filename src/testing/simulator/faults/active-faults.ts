@@ -6,7 +6,7 @@ import { count, getOrInsert } from "../map-helpers.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Host } from "../cluster/auto-restarting-process.js";
 import { type DiskFaults, NO_DISK_FAULTS } from "../../sim-host/disk-faults.js";
-import { type LinkFaults, NO_LINK_FAULTS } from "../../sim-host/network-links.js";
+import { type LinkFaults, NO_LINK_FAULTS } from "../../sim-host/network-link.js";
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Simulation } from "../../sim-host/simulation.js";
 import type { Watch } from "../../sim-host/socket.js";

@@ -4,7 +4,7 @@ import type { BucketEffect, BucketFault } from "../../sim-host/bucket.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { FaultPlan } from "../plan/plan-schema.js";
 import { FOREIGN_CLAIM, type ObjectFault } from "../run-types.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, someNodes } from "./fault-context.js";
 import { restoreRehearsal } from "./restore-rehearsal.js";
 
 function injector(

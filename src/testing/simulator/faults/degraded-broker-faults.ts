@@ -1,6 +1,6 @@
 /** Faults that leave a broker running and registered, and last long enough for leadership to move. */
 import { BROKER_PORT } from "../cluster/node.js";
-import { drawn, type FaultInjector, logUniform, someNodes } from "./injector-interface.js";
+import { drawn, type FaultInjector, logUniform, someNodes } from "./fault-context.js";
 
 /** Every fsync takes `syncMs` longer. */
 export const diskDegraded: FaultInjector = {

@@ -7,7 +7,7 @@ import { controllerAmong } from "../find-active-controller.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { FaultPlan } from "../plan/plan-schema.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-context.js";
 
 const ASK_AGAIN_MS = 500;
 

@@ -1,7 +1,7 @@
 /** Faults that exhaust disk space. They must never cause a process to exit. */
 import { reserveBytesOf } from "../../../broker/log/directory/free-space-levels.js";
 import type { SimNode } from "../cluster/node.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-context.js";
 import { stop } from "./node-faults.js";
 
 /** Free space as multiples of the disk reserve, at and between the thresholds of the disk space levels. */

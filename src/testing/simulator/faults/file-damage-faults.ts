@@ -1,11 +1,11 @@
 /**
  * Faults that damage single files, on several nodes at the same time. damage-random-file.ts selects the files, within
- * the limits of survivable-replica-damage.ts.
+ * the limits of replica-damage-tracker.ts.
  */
 import type { FileDamage } from "../../sim-host/disk-faults.js";
 import type { SimNode } from "../cluster/node.js";
 import { damageRandomFile, FILES } from "./damage-random-file.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, someNodes } from "./fault-context.js";
 import { stop } from "./node-faults.js";
 
 type Kind = FileDamage["is"];

@@ -4,7 +4,7 @@ import * as degraded from "./degraded-broker-faults.js";
 import * as disks from "./disk-faults.js";
 import * as ensemble from "./zookeeper-faults.js";
 import { FILE_DAMAGE_FAULTS } from "./file-damage-faults.js";
-import type { FaultInjector } from "./injector-interface.js";
+import type { FaultInjector } from "./fault-context.js";
 import * as logDirs from "./log-dir-faults.js";
 import * as links from "./network-faults.js";
 import * as nodes from "./node-faults.js";

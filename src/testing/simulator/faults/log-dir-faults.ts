@@ -1,10 +1,10 @@
 /**
  * Faults for nodes with several log directories. The broker must keep serving from the other directories, and
- * simulated-log-dir-repair.ts restores the failed directory.
+ * repair-operator.ts restores the failed directory.
  */
 import { MOVING_IN } from "../../../broker/log/move/move-names.js";
 import type { SimNode } from "../cluster/node.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode } from "./fault-context.js";
 
 const ASK_AGAIN_MS = 300;
 

@@ -2,12 +2,12 @@
  * Faults of the network: partitions of various shapes, slow and flapping links, late messages, broken and refused
  * connections.
  */
-import type { LinkFaults } from "../../sim-host/network-links.js";
+import type { LinkFaults } from "../../sim-host/network-link.js";
 import type { FaultPlan } from "../plan/plan-schema.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Sent } from "../../sim-host/socket.js";
 import type { Direction } from "./active-faults.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-context.js";
 
 const STATES = ["black-hole", "black-hole", "stalled"] as const;
 

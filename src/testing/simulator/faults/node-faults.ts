@@ -1,6 +1,6 @@
 /** Faults of nodes: kill, power loss, freeze, slow handlers, wrong clocks, controlled restarts. */
 import { once } from "./active-faults.js";
-import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-context.js";
 
 const POLL_MS = 100;
 const STOP_MAX_MS = 20_000; // a node that takes longer to shut down is killed, as by an init system

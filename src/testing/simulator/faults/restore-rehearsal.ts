@@ -6,15 +6,15 @@ import { incrementalAlterConfigs } from "../../../client/admin/configs.js";
 import { deleteTopics } from "../../../client/admin/topics.js";
 import { withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { writeRecord } from "../../../client/producer/write-record.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { RestoredTopic } from "../../../tools/tier/format-restore-report.js";
 import { restoreTieredTopics } from "../../../tools/tier/restore-tiered-topics.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "../cluster/node.js";
 import type { Plan } from "../plan/plan-schema.js";
 import { SPARE_MACHINE, textOf } from "../run-types.js";
-import { drawn, type FaultContext, type FaultInjector } from "./injector-interface.js";
+import { drawn, type FaultContext, type FaultInjector } from "./fault-context.js";
 
 const RETRY_MS = 500;
 const REQUEST_MS = 10_000;

@@ -1,7 +1,7 @@
 /** Faults that stall without an error: a hung disk, a suspended machine, a delayed controller response. */
 import { SESSION } from "../../../controller/coordination/broker-controller-messages.js";
 import { CONTROLLER_PORT } from "../cluster/node.js";
-import { drawn, type FaultInjector, oneNode } from "./injector-interface.js";
+import { drawn, type FaultInjector, oneNode } from "./fault-context.js";
 
 /** The disk of one log directory hangs, while the node's other disks work. */
 export const directoryStalled: FaultInjector = {

@@ -1,5 +1,5 @@
 /** Faults of the ZooKeeper ensemble: of one, several or all members. */
-import { drawn, type FaultInjector, someNodes } from "./injector-interface.js";
+import { drawn, type FaultInjector, someNodes } from "./fault-context.js";
 import { bothWays } from "./network-faults.js";
 import { freeze, kill, powerLoss } from "./node-faults.js";
 

@@ -45,7 +45,13 @@ import {
 } from "./disks.js";
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "./isr.js";
-import { leaderInIsrOrElr, oneLeaderPerEpoch, partitionEpochs, placeLost, replicasLeaveLast } from "./leadership.js";
+import {
+  leaderInIsrOrElr,
+  oneLeaderPerEpoch,
+  partitionEpochs,
+  lostLogLeavesIsr,
+  replicasLeaveLast,
+} from "./leadership.js";
 import { memoryNotNegative } from "./memory-budget-counters.js";
 import { renewalCovered } from "./broker-lease-handover.js";
 import { markersDecided, stableDecided } from "./transactions.js";
@@ -53,7 +59,7 @@ import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
 import { producerIdBlocks, topicIds } from "./topic-and-producer-ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
 import { slowDiskYields, unreachableLeaderYields } from "./degraded-brokers.js";
-import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";
+import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./single-faults.js";
 import { reportsExplained } from "./reported-disk-problems.js";
 import { handoverComplete } from "./handover.js";
 import { replacedLeaderSilent } from "./replaced-leader.js";
@@ -101,7 +107,7 @@ export const INVARIANTS: readonly Invariant[] = [
   laggardsLeave,
   minIsr,
   replicasLeaveLast,
-  placeLost,
+  lostLogLeavesIsr,
   topicIds,
   producerIdBlocks,
   // controllers on ZooKeeper

@@ -1,10 +1,5 @@
 import { intactBatches, lacksFirstPage, type StoredBatch } from "../probes/intact-batches.js";
-import {
-  type LoggedRecord,
-  loggedRecords,
-  newestOf,
-  TransactionOutcomes,
-} from "../probes/records-and-transaction-outcomes.js";
+import { type LoggedRecord, loggedRecords, newestOf, TransactionOutcomes } from "../probes/transaction-outcomes.js";
 import type { LogReplica, SegmentBytes } from "../probes/replica-segments-probe.js";
 import { type Invariant } from "./invariant.js";
 

@@ -227,7 +227,7 @@ export const brokerEpoch: Invariant = {
   says: "Each registration of a broker has a higher epoch than the previous registration, which must already be fenced. A broker is unfenced only after it has applied the metadata up to its own registration.",
   watch(_, { metadata, controllers }, violate) {
     const epochs = new Map<number, number>();
-    const places = new Map<number, number>();
+    const positionsByEpoch = new Map<number, number>();
     /** Broker → position of its registration. */
     const positions = new Map<number, number>();
     const applied = new Map<number, number>();
@@ -244,7 +244,7 @@ export const brokerEpoch: Invariant = {
             `broker ${record.id} is registered at ${position} while its registration at ${old.epoch} is not fenced`,
           );
         epochs.set(record.id, epoch);
-        places.set(epoch, record.id);
+        positionsByEpoch.set(epoch, record.id);
         positions.set(record.id, position);
       }
       if (record.kind === "broker-changed" && Number(record.epoch) !== epochs.get(record.id))
@@ -274,7 +274,7 @@ export const brokerEpoch: Invariant = {
         // The controller applies a registration before it announces the commit, so the check may have to wait.
         if (assignment === undefined || assignment.epoch > Number(metadata.image.position)) continue;
         assigned.splice(i, 1);
-        if (places.get(assignment.epoch) !== assignment.to)
+        if (positionsByEpoch.get(assignment.epoch) !== assignment.to)
           violate(`broker ${assignment.to} was assigned epoch ${assignment.epoch}, but has no such registration`);
       }
     };

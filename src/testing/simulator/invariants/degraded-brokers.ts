@@ -6,7 +6,7 @@ import { minIsrOf } from "../cluster-health-checks.js";
 import { count } from "../map-helpers.js";
 import type { FaultPlan } from "../plan/plan-schema.js";
 import type { Run } from "../run-types.js";
-import { SingleFaults } from "./failover.js";
+import { SingleFaults } from "./single-faults.js";
 import type { Invariant } from "./invariant.js";
 
 /** To count as slow, an fsync must take eight times as long as is typical of a healthy simulated disk. */

@@ -1,9 +1,9 @@
 /** Defines invariants, and attaches them to a run. */
-import { type Probes, ProbeObserver } from "../probes/dispatch-io-to-probes.js";
+import { type Probes, ProbeObserver } from "../probes/probe-observer.js";
 import type { Plan } from "../plan/plan-schema.js";
 import { type Phase, type Run, textOf } from "../run-types.js";
 import { watchCoverage } from "../coverage/detect-io-scenarios.js";
-import type { Listeners } from "../probes/event-emitter.js";
+import type { EventListeners } from "../probes/event-listeners.js";
 
 export interface Invariant {
   /** The name under which violations are reported. */
@@ -31,7 +31,7 @@ export interface Checker {
 }
 
 /** Defers checks until the current simulation event has finished and the probes have read the nodes' state. */
-export function checkAfterEvent<T>(event: Listeners<T>, check: (what: T) => void): Checker {
+export function checkAfterEvent<T>(event: EventListeners<T>, check: (what: T) => void): Checker {
   const due: T[] = [];
   event.on((what) => void due.push(what));
   return {
@@ -49,6 +49,6 @@ export function watchAll(run: Run, invariants: readonly Invariant[]): readonly C
   const checkers = invariants
     .filter(({ only }) => only === undefined || only === coordination)
     .flatMap((one) => one.watch(run, watching.probes, (text) => run.violate(one.name, text)) ?? []);
-  const looking: Checker = { onEvent: () => watching.afterEvent(), scan: () => watching.lookAtAll() };
-  return [looking, ...checkers];
+  const checker: Checker = { onEvent: () => watching.afterEvent(), scan: () => watching.scanAll() };
+  return [checker, ...checkers];
 }

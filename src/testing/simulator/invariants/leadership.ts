@@ -148,7 +148,7 @@ export const replicasLeaveLast: Invariant = {
 };
 
 /** A replica that has lost its log may lack committed records. */
-export const placeLost: Invariant = {
+export const lostLogLeavesIsr: Invariant = {
   name: "place-lost",
   source: "KIP-966",
   says: "A broker that registers with a new disk is removed from every ISR and ELR. A broker that reports lost records is removed from the ISR and ELR of the affected partitions.",

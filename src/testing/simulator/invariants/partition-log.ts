@@ -34,7 +34,7 @@ export const ackedDurable: Invariant = {
         ? `node ${id} has a different batch at ${batch.base}`
         : null;
     };
-    const judge = (
+    const check = (
       what: string,
       facts: PartitionBatches,
       members: readonly number[],
@@ -58,7 +58,7 @@ export const ackedDurable: Invariant = {
       const { facts } = replica;
       if (facts.diverged.has(replica.node)) return;
       const last = facts.committed.at(-1) ?? null;
-      judge(
+      check(
         `node ${replica.node} has high watermark ${mark} for ${facts.name}`,
         facts,
         stillIn(isr, facts),
@@ -98,7 +98,7 @@ export const ackedDurable: Invariant = {
         violate(`node ${node} acknowledges offset ${base} of ${replica.name}, but its log ends at ${replica.keptEnd}`);
       if (acks === 1 || uncommitted.mayBeBehind || replica.facts.diverged.has(node)) return;
       if (batch !== null)
-        judge(
+        check(
           `node ${node} acknowledges offset ${base} of ${replica.name}`,
           replica.facts,
           state.isr,

@@ -3,7 +3,7 @@ import { crc32c } from "../../../platform/base/crc32c.js";
 import { readBatchHeader } from "../../../protocol/records/batch.js";
 import { decodeVersioned, prefixOf } from "../../../protocol/wire/internal/version-prefix.js";
 import { ProducerSnapshot } from "../../../protocol/wire/internal/producer-snapshot.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BatchFact } from "../probes/partition-batches.js";
 import { ProducerExpiry } from "../probes/producer-expiry.js";
@@ -62,13 +62,13 @@ export const producerState: Invariant = {
   source: "KIP-98",
   says: "A broker's snapshot of producer state matches its log.",
   watch(run, { logs }, violate) {
-    const judged = new WeakSet<FileContent>();
+    const checked = new WeakSet<FileContent>();
     const expiry = new ProducerExpiry(run, logs);
-    const judge = (replica: LogReplica, offset: number, file: FileContent, path: string) => {
+    const check = (replica: LogReplica, offset: number, file: FileContent, path: string) => {
       const bytes = file.peek();
       if (bytes.length < HEAD_BYTES || bytes.readUInt32BE(2) !== crc32c(bytes.subarray(6)) || offset > replica.end)
         return; // the snapshot is incomplete or obsolete
-      judged.add(file);
+      checked.add(file);
       // The checksum does not cover the version, so a bit may have flipped there. The node also ignores such a file.
       if (prefixOf(bytes) !== VERSION) return;
       const { facts, start } = replica;
@@ -138,7 +138,7 @@ export const producerState: Invariant = {
         violate(`node ${replica.node} has no state of producer ${missing[0]} in ${path}, but its log has one`);
     };
     let scans = 0;
-    const look = () => {
+    const poll = () => {
       for (const node of run.cluster.nodes) {
         if (run.isCorrupt(node.id)) continue;
         for (const replica of logs.replicasOf(node.id)) {
@@ -146,17 +146,17 @@ export const producerState: Invariant = {
           if (directory?.kind !== "directory") continue;
           for (const [name, file] of directory.entries) {
             const named = name.endsWith(".snapshot") ? /^(\d{20})\.snapshot$/.exec(name) : null;
-            if (named !== null && file.kind === "file" && !judged.has(file))
-              judge(replica, Number(named[1]), file, `${replica.directory}/${name}`);
+            if (named !== null && file.kind === "file" && !checked.has(file))
+              check(replica, Number(named[1]), file, `${replica.directory}/${name}`);
           }
         }
       }
     };
     return {
       scan() {
-        if (scans++ % EVERY === 0) look();
+        if (scans++ % EVERY === 0) poll();
       },
-      atEnd: look,
+      atEnd: poll,
     };
   },
 };

@@ -2,7 +2,7 @@
 import type { Membership } from "../../../controller/raft/types.js";
 import { crc32cParts } from "../../../platform/base/crc32c.js";
 import { getOrInsert } from "../map-helpers.js";
-import { AppliedMetadata } from "../probes/applied-metadata-comparison.js";
+import { AppliedMetadata } from "../probes/applied-metadata.js";
 import type { RaftNode, SnapshotPoint, EntryFact, VoterKey } from "../probes/raft-files-probe.js";
 import { isMajority } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";
@@ -43,7 +43,7 @@ export const stateMachineSafety: Invariant = {
     });
     /** Snapshots of entries that are not announced as committed yet. */
     let early: { readonly node: RaftNode; readonly point: SnapshotPoint }[] = [];
-    const judge = ({ node, point }: (typeof early)[number]) => {
+    const check = ({ node, point }: (typeof early)[number]) => {
       if (run.isCorrupt(node.id)) return;
       if (point.index > raft.committedEnd) return void early.push({ node, point });
       let position = point.index;
@@ -55,12 +55,12 @@ export const stateMachineSafety: Invariant = {
       if (crc32cParts(blocks) !== sum)
         violate(`the snapshot of entry ${point.index} on node ${node.id} differs from the committed metadata`);
     };
-    raft.onSnapshot.on(judge);
+    raft.onSnapshot.on(check);
     return {
       scan() {
         const due = early;
         early = [];
-        due.forEach(judge);
+        due.forEach(check);
         images.scan(run.cluster.nodes);
       },
     };

@@ -5,7 +5,7 @@
 import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import { onAcksOne } from "../probes/acks-1-batches.js";
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import type { RowChanged } from "../probes/metadata-probe.js";
 import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import type { Run } from "../run-types.js";
@@ -105,7 +105,7 @@ export const replacedLeaderSilent: Invariant = {
         `node ${fact.node} acknowledges offset ${fact.base} of ${facts.name}, which it appended in epoch ${fact.epoch} at ${Math.round(batch.appendedMs)} ms, but node ${successor} leads in epoch ${epoch} since ${Math.round(atMs)} ms`,
       );
     });
-    return { onEvent: () => confirmations.look() };
+    return { onEvent: () => confirmations.observe() };
   },
 };
 
@@ -143,7 +143,7 @@ class Confirmations {
     controllers.onSession.on(({ to }) => void this.#registeredMs.set(to, run.sim.nowMs));
   }
 
-  look(): void {
+  observe(): void {
     const { cluster, sim } = this.run;
     for (const { id, isUp, current } of cluster.nodes)
       if (!isUp || current?.controller === null) this.#downMs.set(id, sim.nowMs);

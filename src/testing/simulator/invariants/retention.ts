@@ -5,7 +5,7 @@
  */
 import { ERA_MS, type MachineClock } from "../../sim-host/clock.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
-import type { Probes } from "../probes/dispatch-io-to-probes.js";
+import type { Probes } from "../probes/probe-observer.js";
 import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import { type Limits, RetentionLimits } from "../probes/retention-limits.js";
 import type { Run } from "../run-types.js";

@@ -1,6 +1,6 @@
 /** Invariants of share groups. */
 import { count, getOrInsert } from "../map-helpers.js";
-import { VERDICTS } from "../oracle/share-history.js";
+import { ACKNOWLEDGE_TYPES } from "../oracle/share-history.js";
 import type { PartitionBatches } from "../probes/partition-batches.js";
 import {
   shareKey,
@@ -76,7 +76,7 @@ export const shareLock: Invariant = {
           const lock = locksOf(request, at).get(offset);
           if (lock?.by.node !== request.node) continue;
           if (lock.by.member === request.member) {
-            if (type === VERDICTS.renew) lock.sinceMs = Math.max(lock.sinceMs, atMs);
+            if (type === ACKNOWLEDGE_TYPES.renew) lock.sinceMs = Math.max(lock.sinceMs, atMs);
           } else if (foreign.get(request)?.has(lock) === true && isHeld(lock, at, offset))
             return violate(`node ${request.node} lets ${request.member} acknowledge ${text(lock, at, offset)}`);
         }
@@ -110,7 +110,7 @@ export const shareLock: Invariant = {
           const lock = locksOf(request, at).get(offset);
           if (lock === undefined) continue;
           if (lock.by.member !== request.member) getOrInsert(foreign, request, () => new Set()).add(lock);
-          else if (type !== VERDICTS.renew) lock.isReleased = true;
+          else if (type !== ACKNOWLEDGE_TYPES.renew) lock.isReleased = true;
         }
       }
     });
@@ -152,7 +152,7 @@ export const shareSettled: Invariant = {
     shares.onRequest.on(({ group, acknowledged }) => {
       for (const at of acknowledged)
         for (const { offset, type } of at.records)
-          if (type === VERDICTS.accept || type === VERDICTS.reject)
+          if (type === ACKNOWLEDGE_TYPES.accept || type === ACKNOWLEDGE_TYPES.reject)
             progressOf(shareKey(group, at)).acknowledged.add(offset);
     });
     return checkAfterEvent(shares.onStored, (stored) => {
@@ -165,7 +165,8 @@ export const shareSettled: Invariant = {
         offset >= facts.start && !isHidden(facts, offset, plan.isolation === "read-committed");
       for (const offset of settle(progress, stored)) {
         if (progress.acknowledged.has(offset) || countOf(offset) >= plan.deliveryLimit || !isDue(offset)) continue;
-        for (const node of run.cluster.nodes) brokers.look(node); // the offsets may have advanced since the last check
+        // the offsets may have advanced since the last check
+        for (const node of run.cluster.nodes) brokers.observe(node);
         if (isDue(offset) && (offset < facts.committedEnd || offset >= facts.unreadEnd))
           return violate(
             `${stored.group} is stored as done with offset ${offset} of ${facts.name} after ${countOf(offset)} of ${plan.deliveryLimit} deliveries, but no member has accepted or rejected it`,

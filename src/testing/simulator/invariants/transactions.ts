@@ -80,7 +80,7 @@ export const markersDecided: Invariant = {
       state.decision = decision;
       state.markers.push(fact);
       if (isLate) return "that decision was for an earlier transaction, whose marker is already here";
-      if (facts.committedEnd <= written.last) for (const node of run.cluster.nodes) brokers.look(node);
+      if (facts.committedEnd <= written.last) for (const node of run.cluster.nodes) brokers.observe(node);
       const led = brokers.ledRow(run.cluster.node(node), facts.topic, facts.partition);
       return facts.committedEnd > written.last || led === null || led.highWatermark > written.last
         ? null

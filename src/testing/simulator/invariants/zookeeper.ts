@@ -1,5 +1,5 @@
 /** Invariants of controllers on ZooKeeper. */
-import { AppliedMetadata } from "../probes/applied-metadata-comparison.js";
+import { AppliedMetadata } from "../probes/applied-metadata.js";
 import type { Invariant } from "./invariant.js";
 
 /** Whether a write with a lost response took effect is determined from what the next controller reads. */

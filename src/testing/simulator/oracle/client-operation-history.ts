@@ -69,7 +69,7 @@ export interface Write extends Operation {
   /** Base offset according to the acknowledgement; -1 without one. */
   offset: number;
   /** Base offsets at which readers saw it; several if it was appended more than once. */
-  places: number[];
+  baseOffsets: number[];
   /** When the batch was first seen at each offset in `places`. */
   seenMs: number[];
   readonly transaction?: Transaction;

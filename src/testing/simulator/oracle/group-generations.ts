@@ -18,7 +18,7 @@ interface Group {
   holds: boolean;
 }
 
-export class Generations {
+export class GroupGenerations {
   readonly #groups = new Map<string, Group>();
 
   constructor(readonly allowances: Pick<Allowances, "offsetsExpireMs">) {}

@@ -1,6 +1,6 @@
 /** Rules for consumer groups and their committed offsets. */
 import { getOrInsert } from "../map-helpers.js";
-import { Generations } from "./group-generations.js";
+import { GroupGenerations } from "./group-generations.js";
 import type { Commit } from "./client-operation-history.js";
 import type { Partition } from "./client-operation-types.js";
 import type { Rule } from "./rule-interface.js";
@@ -11,7 +11,7 @@ export const groupOwner: Rule = {
   says: "In each generation of a group, a partition is assigned to only one member.",
   watch({ allowances }, violate) {
     const owners = new Map<string, string>();
-    const generations = new Generations(allowances);
+    const generations = new GroupGenerations(allowances);
     return (entry) => {
       generations.note(entry); // a group that was deleted and created again reuses generation numbers
       if (entry.f !== "assigned") return;
@@ -76,7 +76,7 @@ export const generationBack: Rule = {
   source: "Kafka's group protocol: each rebalance raises the generation",
   says: "A group's generation never decreases.",
   watch({ allowances }, violate) {
-    const generations = new Generations(allowances);
+    const generations = new GroupGenerations(allowances);
     return (entry) => {
       if (entry.f === "assigned") {
         const { member, generation, joinedMs } = entry.assigned;
@@ -97,7 +97,7 @@ export const oldGenerationCommit: Rule = {
   source: "Kafka's OffsetCommit: ILLEGAL_GENERATION",
   says: "After a new group generation has started, offset commits from older generations are rejected, even if the coordinator changes.",
   watch({ allowances, cover }, violate) {
-    const generations = new Generations(allowances);
+    const generations = new GroupGenerations(allowances);
     return (entry) => {
       generations.note(entry);
       if (entry.f !== "commit" || entry.type !== "ok") return;
@@ -139,7 +139,7 @@ export const committedOffset: Rule = {
   watch({ allowances, cover }, violate) {
     /** Group → partition number → possible commits. */
     const registers = new Map<string, Map<number, Candidate[]>>();
-    const generations = new Generations(allowances);
+    const generations = new GroupGenerations(allowances);
     const ofGroup = (group: string) => getOrInsert(registers, group, () => new Map());
     const register = (group: string, { number }: Partition) =>
       getOrInsert(ofGroup(group), number, () => [none(-Infinity)]);

@@ -2,7 +2,7 @@
 import { getOrInsert } from "../map-helpers.js";
 import { counterOf, type FinalLog, FOREIGN, MARKER, type TimeFound } from "./client-operation-history.js";
 import type { Partition } from "./client-operation-types.js";
-import { ReportedEnds } from "./reported-end-offsets.js";
+import { ReportedEndOffsets } from "./reported-end-offsets.js";
 import { mayBeOutside, type Rule, type RuleContext } from "./rule-interface.js";
 
 /**
@@ -78,7 +78,7 @@ export const endGoesBack: Rule = {
   source: "KIP-207",
   says: "The high watermark reported to clients never decreases, even after a leader change.",
   watch({ allowances }, violate) {
-    const reported = new ReportedEnds();
+    const reported = new ReportedEndOffsets();
     return (entry) => {
       if (entry.f !== "poll" && entry.f !== "end") return;
       const shown = entry.f === "end" ? entry.shown : { ...entry.poll, end: entry.poll.highWatermark, fetched: true };
@@ -126,9 +126,9 @@ export const foundByTime: Rule = {
       if (own === undefined) return false;
       if (own.tombstone && log.values[at + 1 - log.start] === MARKER) return true;
       for (const { writes } of observed.writers.values())
-        for (const { partition, keys = [], sentMs, offset, places } of writes) {
+        for (const { partition, keys = [], sentMs, offset, baseOffsets } of writes) {
           if (partition !== log.partition || sentMs >= respondedMs) continue;
-          const base = Math.max(offset, ...places);
+          const base = Math.max(offset, ...baseOffsets);
           if (base >= 0 && keys.some(({ key }, i) => base + i > at && (own.tombstone || key === own.key))) return true;
         }
       return false;

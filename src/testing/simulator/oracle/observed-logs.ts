@@ -90,8 +90,8 @@ export class ObservedLogs {
       const before = known[offset];
       const base = write === null ? offset : offset - (counterOf(value) % write.writer.perBatch);
       let isNew = false;
-      if (write !== null && write.partition === partition && !write.places.includes(base)) {
-        write.places.push(base);
+      if (write !== null && write.partition === partition && !write.baseOffsets.includes(base)) {
+        write.baseOffsets.push(base);
         write.seenMs.push(atMs);
         isNew = true;
       }

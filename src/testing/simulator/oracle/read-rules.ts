@@ -64,17 +64,17 @@ export const inconsistentOffsets: Rule = {
   says: "All consumers read the same record at a given offset, and each record is stored at the offset that was acknowledged to its producer.",
   watch({ allowances, observed }, violate) {
     const elsewhere = (write: Write) => {
-      if (write.outcome !== "ok" || write.offset < 0 || write.places.length === 0) return;
+      if (write.outcome !== "ok" || write.offset < 0 || write.baseOffsets.length === 0) return;
       // Earlier attempts may be in the log too; `lostWrite` checks the acknowledged one.
       if (!write.writer.idempotent && write.attempts > 1) return;
       if (
-        write.places.includes(write.offset) ||
+        write.baseOffsets.includes(write.offset) ||
         mayBeLost(allowances, write) ||
-        (write.writer.idempotent && mayRepeat(allowances, write, [...write.places, write.offset]))
+        (write.writer.idempotent && mayRepeat(allowances, write, [...write.baseOffsets, write.offset]))
       )
         return;
       violate(
-        `${write.partition.text}: read at offset ${write.places.join(" and ")}, acknowledged elsewhere: ${writeText(write)}`,
+        `${write.partition.text}: read at offset ${write.baseOffsets.join(" and ")}, acknowledged elsewhere: ${writeText(write)}`,
       );
     };
     return (entry) => {
@@ -202,9 +202,9 @@ export const lastValue: Rule = {
     /** A tombstone that timed out may have been appended, and removed again before any consumer read it. */
     function mayBeDeleted(key: string, value: Write): boolean {
       return unknown.some(
-        ({ partition, keys, places, endedMs }) =>
+        ({ partition, keys, baseOffsets, endedMs }) =>
           partition === value.partition &&
-          places.length === 0 &&
+          baseOffsets.length === 0 &&
           endedMs > value.invokedMs &&
           keys?.some((one) => one.key === key && one.tombstone),
       );

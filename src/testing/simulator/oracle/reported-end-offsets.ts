@@ -9,7 +9,7 @@ export interface ReportedEnd {
   readonly by: string;
 }
 
-export class ReportedEnds {
+export class ReportedEndOffsets {
   /** Partition → epoch → increasing ends. */
   readonly #reported = new Map<number, Map<number, ReportedEnd[]>>();
 

@@ -4,7 +4,7 @@ import type { Excuse } from "../invariant-exemptions.js";
 import { type Entry, type Write, counterOf, type FinalLog } from "./client-operation-history.js";
 import type { Partition } from "./client-operation-types.js";
 import type { ObservedLogs } from "./observed-logs.js";
-import type { ObservedShares } from "./observed-share-groups.js";
+import type { ObservedShares } from "./observed-shares.js";
 
 /** Anomalies that are not violations, because the run's settings and faults permit them. */
 export interface Allowances {
@@ -64,8 +64,8 @@ export function mayForget(allowances: Allowances, partition: Partition): boolean
 }
 
 /** Whether the batch may have been lost at an offset at which it was acknowledged or read. */
-export function mayBeLost(allowances: Allowances, { partition, offset, places }: Write): boolean {
-  return [offset, ...places].some((at) => at >= 0 && allowances.mayLose(partition, at));
+export function mayBeLost(allowances: Allowances, { partition, offset, baseOffsets }: Write): boolean {
+  return [offset, ...baseOffsets].some((at) => at >= 0 && allowances.mayLose(partition, at));
 }
 
 /**

@@ -5,8 +5,8 @@ import type { Operation, Completion, Partition } from "./client-operation-types.
 export const SHARE_STATE_TOPIC = "__share_group_state";
 
 /** Kafka's numbers for the types of acknowledgements. */
-export const VERDICTS = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
-export type Verdict = keyof typeof VERDICTS;
+export const ACKNOWLEDGE_TYPES = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
+export type AcknowledgeType = keyof typeof ACKNOWLEDGE_TYPES;
 
 /** A group with the settings that the rules depend on. */
 export interface ShareGroup {
@@ -41,7 +41,7 @@ export interface Delivery extends SharePartition {
 /** The acknowledgements for one partition in one request. */
 export interface Acknowledgement extends SharePartition, Operation {
   readonly member: string;
-  readonly records: readonly { readonly offset: number; readonly verdict: Verdict }[];
+  readonly records: readonly { readonly offset: number; readonly acknowledgeType: AcknowledgeType }[];
 }
 
 export interface DeadLetter {

@@ -1,6 +1,6 @@
 /** Rules for share groups. */
 import { type FinalLog, MARKER, transactionText, valueText } from "./client-operation-history.js";
-import { dueAt, recordText, mayBe } from "./observed-share-groups.js";
+import { dueAt, recordText, mayBe } from "./observed-shares.js";
 import { type Allowances, removableIn, type Rule, mayForget } from "./rule-interface.js";
 import { type Delivery, type SharePartition, shareText, type DeadLetter, type FinalShare } from "./share-history.js";
 
@@ -58,9 +58,11 @@ export const shareAcknowledged: Rule = {
       const { delivery } = entry;
       for (const { offset } of delivery.records) {
         const record = shares.record(delivery, offset);
-        const confirmed = record.verdicts.find(
-          ({ verdict, by }) =>
-            (verdict === "accept" || verdict === "reject") && by.outcome === "ok" && by.endedMs < delivery.invokedMs,
+        const confirmed = record.acknowledgements.find(
+          ({ acknowledgeType, by }) =>
+            (acknowledgeType === "accept" || acknowledgeType === "reject") &&
+            by.outcome === "ok" &&
+            by.endedMs < delivery.invokedMs,
         );
         if (confirmed !== undefined)
           return violate(

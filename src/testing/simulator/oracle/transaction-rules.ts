@@ -12,7 +12,7 @@ import {
 } from "./client-operation-history.js";
 import type { ObservedRecord } from "./observed-logs.js";
 import type { Partition } from "./client-operation-types.js";
-import { ReportedEnds } from "./reported-end-offsets.js";
+import { ReportedEndOffsets } from "./reported-end-offsets.js";
 import type { Rule } from "./rule-interface.js";
 
 export const abortedRead: Rule = {
@@ -177,7 +177,7 @@ export const lastStable: Rule = {
   source: "KIP-98; KAFKA-9807",
   says: "The last stable offset never exceeds the high watermark or decreases within a leader epoch, and read_committed consumers receive no records beyond it. After recovery, the last stable offset reaches the end of the log.",
   watch({ allowances }, violate) {
-    const reported = new ReportedEnds();
+    const reported = new ReportedEndOffsets();
     return (entry) => {
       if (entry.f === "final-log") {
         const { partition, committed, end } = entry.log;
@@ -216,11 +216,11 @@ export const copiedOnce: Rule = {
     function copied({ write, value, offset }: ObservedRecord, partition: Partition): void {
       const source: Source | undefined = write?.sources?.[counterOf(value) % write.writer.perBatch];
       if (source === undefined || allowances.mayLose(source.partition)) return;
-      const place = `${partition.text} at ${offset}`;
+      const location = `${partition.text} at ${offset}`;
       const of = getOrInsert(copies, source.partition, () => new Map());
-      const before = getOrInsert(of, source.offset, () => place);
-      if (before !== place)
-        violate(`offset ${source.offset} of ${source.partition.text} was copied to ${before}, and to ${place}`);
+      const before = getOrInsert(of, source.offset, () => location);
+      if (before !== location)
+        violate(`offset ${source.offset} of ${source.partition.text} was copied to ${before}, and to ${location}`);
     }
 
     function missing({ partition, start, end, values, committed }: FinalLog): number | null {

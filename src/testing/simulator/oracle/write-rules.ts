@@ -14,16 +14,16 @@ export const duplicate: Rule = {
     return (entry) => {
       if (entry.f !== "poll") return;
       for (const { write, isNew, offset, value } of observed.polled) {
-        if (!isNew || write === null || write.places.length <= copiesMax(write)) continue;
-        const kept = write.places.filter((at) => !allowances.mayLose(write.partition, at));
+        if (!isNew || write === null || write.baseOffsets.length <= copiesMax(write)) continue;
+        const kept = write.baseOffsets.filter((at) => !allowances.mayLose(write.partition, at));
         if (kept.length <= copiesMax(write) && mayBeLost(allowances, write)) continue;
-        if (write.writer.idempotent && mayRepeat(allowances, write, write.places)) {
+        if (write.writer.idempotent && mayRepeat(allowances, write, write.baseOffsets)) {
           allowances.excuse?.("expired-producer", write.partition);
           cover("batch taken again from a forgotten producer");
           continue;
         }
         return violate(
-          `${entry.poll.partition.text}: ${valueText(value)} at offset ${offset}: its batch is at ${write.places.join(" and ")}: ${writeText(write)}`,
+          `${entry.poll.partition.text}: ${valueText(value)} at offset ${offset}: its batch is at ${write.baseOffsets.join(" and ")}: ${writeText(write)}`,
         );
       }
     };
@@ -41,7 +41,7 @@ export const reordered: Rule = {
         for (const { write, isNew } of observed.polled) {
           if (!isNew || write === null || !write.writer.idempotent) continue;
           let before = write.before;
-          for (let i = 0; before !== null && before.places.length === 0 && i < LOOK_BACK_MAX; i++)
+          for (let i = 0; before !== null && before.baseOffsets.length === 0 && i < LOOK_BACK_MAX; i++)
             before = before.before;
           if (before !== null) compare(before, write);
         }
@@ -57,25 +57,25 @@ export const reordered: Rule = {
 
     function check(write: Write, start: number): void {
       const { before } = write;
-      if (write.places.length === 0 || before === null) return;
-      if (before.places.length > 0) return compare(before, write);
+      if (write.baseOffsets.length === 0 || before === null) return;
+      if (before.baseOffsets.length > 0) return compare(before, write);
       // The previous batch may have been deleted or, with acks=1, lost together with a leader that had both batches.
       if (start > 0 || before.acks !== -1) return;
       if (allowances.mayLose(write.partition, before.offset < 0 ? undefined : before.offset)) return;
-      const place = first(write);
-      const last = lastBelow(write, place);
-      if (last === null || !mayHaveExpired(allowances, last, write, place))
+      const offset = first(write);
+      const last = lastBelow(write, offset);
+      if (last === null || !mayHaveExpired(allowances, last, write, offset))
         violate(
-          `${write.partition.text}: ${writeText(write)} is at ${place}, but the batch before it is missing: ${writeText(before)}`,
+          `${write.partition.text}: ${writeText(write)} is at ${offset}, but the batch before it is missing: ${writeText(before)}`,
         );
     }
 
     function compare(before: Write, write: Write): void {
-      const [earlier, place] = [first(before), first(write)];
-      if (earlier <= place || mayBeLost(allowances, before) || mayBeLost(allowances, write)) return;
+      const [earlier, offset] = [first(before), first(write)];
+      if (earlier <= offset || mayBeLost(allowances, before) || mayBeLost(allowances, write)) return;
       if (!mayHaveExpired(allowances, write, before, earlier))
         violate(
-          `${write.partition.text}: ${writeText(write)} is at ${place}, before ${writeText(before)} at ${before.places.join(" and ")}`,
+          `${write.partition.text}: ${writeText(write)} is at ${offset}, before ${writeText(before)} at ${before.baseOffsets.join(" and ")}`,
         );
     }
   },
@@ -83,17 +83,17 @@ export const reordered: Rule = {
 
 const LOOK_BACK_MAX = 50;
 
-function first({ places }: Write): number {
-  return Math.min(...places);
+function first({ baseOffsets }: Write): number {
+  return Math.min(...baseOffsets);
 }
 
 /** The producer's last batch in the log before the one at `place`. */
-function lastBelow(write: Write, place: number): Write | null {
+function lastBelow(write: Write, offset: number): Write | null {
   let last: Write | null = null;
   let at = -1;
   for (const earlier of write.writer.writes) {
     if (earlier.partition !== write.partition) continue;
-    for (const taken of earlier.places) if (taken < place && taken > at) [last, at] = [earlier, taken];
+    for (const taken of earlier.baseOffsets) if (taken < offset && taken > at) [last, at] = [earlier, taken];
   }
   return last;
 }
@@ -104,9 +104,9 @@ export const rejectedWritePresent: Rule = {
   says: "A batch that was definitively rejected never appears in the log.",
   watch({ observed }, violate) {
     return (entry) => {
-      if (entry.f === "write" && entry.type === "fail" && entry.write.places.length > 0)
+      if (entry.f === "write" && entry.type === "fail" && entry.write.baseOffsets.length > 0)
         violate(
-          `${entry.write.partition.text}: refused, but read at ${entry.write.places.join(" and ")}: ${writeText(entry.write)}`,
+          `${entry.write.partition.text}: refused, but read at ${entry.write.baseOffsets.join(" and ")}: ${writeText(entry.write)}`,
         );
       if (entry.f !== "poll") return;
       for (const { write, offset } of observed.polled)

@@ -3,7 +3,7 @@
  * batches, so most damage is next to the log start offset, the log end offset, or a producer's last batch.
  */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import { FILE_DAMAGE_KINDS } from "../faults/injector-registry.js";
 import { IDS, load, type Profile, TOPIC, withConfigs } from "./narrow-plan-parts.js";
 import type { ClientPlan } from "./plan-schema.js";

@@ -4,7 +4,7 @@
  */
 import { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import { FILE_DAMAGE_KINDS } from "../faults/injector-registry.js";
 import { withScrub } from "./random-file-damage.js";
 import { drawTiering, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";

@@ -5,7 +5,7 @@
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../faults/injector-registry.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan-schema.js";
 

@@ -1,7 +1,7 @@
 /** Generates memory limits so small that evictions, waits and rejections happen constantly. */
 import type { ShareName } from "../../../platform/world/memory-budget-split.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import type { Plan } from "./plan-schema.js";
 
 const TINY_BYTES: { readonly [Name in ShareName]?: readonly [min: number, max: number] } = {

@@ -21,21 +21,21 @@ export function withExtras(seeded: SeededRandom, plan: Plan, wanted: readonly Ex
 
 const ZONES: readonly string[] = ["a", "b", "c"];
 /** The fraction of consumers that have a rack. The rack may contain no broker. */
-const PLACED = 0.85;
+const CONSUMERS_WITH_RACK = 0.85;
 
 /** Puts the brokers and consumers of a plan into racks, so that consumers read from followers (KIP-392). */
 function withRacks(seeded: SeededRandom, plan: Plan): Plan {
   const zones = ZONES.slice(0, seeded.pick([2, 3, 3]));
-  const placed = (client: ClientPlan): ClientPlan => {
+  const withRack = (client: ClientPlan): ClientPlan => {
     const { kind } = client;
     if (kind !== "reader" && kind !== "group" && kind !== "consumers" && kind !== "copy") return client;
     const draws = seeded.fork(client.name);
-    return draws.chance(PLACED) ? { ...client, rack: draws.pick(ZONES) } : client;
+    return draws.chance(CONSUMERS_WITH_RACK) ? { ...client, rack: draws.pick(ZONES) } : client;
   };
   return {
     ...plan,
     racks: Array.from({ length: plan.nodes }, (_, i) => zones[i % zones.length] ?? ""),
-    clients: plan.clients.map(placed),
+    clients: plan.clients.map(withRack),
   };
 }
 

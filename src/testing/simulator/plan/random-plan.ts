@@ -5,7 +5,7 @@
 import { isReplicated, SHARE_NAMES } from "../../../platform/world/memory-budget-split.js";
 import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
-import { MEMBERS } from "../cluster/zookeeper-ensemble-member.js";
+import { MEMBERS } from "../cluster/ensemble-member.js";
 import {
   BUCKET_KINDS,
   FAULT_INJECTORS,
@@ -14,7 +14,7 @@ import {
   ZOOKEEPER_KINDS,
   NAMES_SILENT,
 } from "../faults/injector-registry.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan-schema.js";
 import { drawDisks, type DrawnDisks } from "./random-disk-faults.js";
 import { WITH_FILE_DAMAGE, withFileDamage, withScrub } from "./random-file-damage.js";
@@ -218,9 +218,15 @@ function drawClients(seeded: SeededRandom, topics: readonly TopicPlan[]): readon
       commitEveryMs: draws.pick([200, 500, 2_000]),
       churn: draws.pick([0, 0.02, 0.1]),
     });
-    const looks = draws.fork("onlooker");
-    if (looks.chance(0.4))
-      clients.push({ kind: "onlooker", name: `o${i + 1}`, group, topics: read, everyMs: looks.pick([200, 1_000]) });
+    const observerDraws = draws.fork("onlooker");
+    if (observerDraws.chance(0.4))
+      clients.push({
+        kind: "onlooker",
+        name: `o${i + 1}`,
+        group,
+        topics: read,
+        everyMs: observerDraws.pick([200, 1_000]),
+      });
   }
   if (seeded.chance(0.7))
     clients.push({

@@ -1,6 +1,6 @@
 /** Adds share groups to a plan, with a topic of jobs for them, and settings under which their state is soon pruned. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan-schema.js";
 import { drawTopicConfigs } from "./random-settings.js";

@@ -1,6 +1,6 @@
 /** Gives one node of a plan slow network links, whose bandwidth is scaled to the plan's load. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import type { Plan } from "./plan-schema.js";
 
 /** With these limits a follower copies about one batch per round trip, which is less than the producers write. */

@@ -1,6 +1,6 @@
 /** Adds tiered storage to a plan: records leave the local disks within seconds, and consumers keep replaying them. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import { BUCKET_KINDS } from "../faults/injector-registry.js";
 import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan-schema.js";
 import { DEAD_LETTERS } from "./random-share-groups.js";

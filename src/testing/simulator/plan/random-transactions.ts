@@ -1,6 +1,6 @@
 /** Generates transactional clients, producers for compacted topics, their topics, and KIP-848 consumer groups. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { logUniform } from "../faults/injector-interface.js";
+import { logUniform } from "../faults/fault-context.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan-schema.js";
 
 export interface Drawn {

@@ -2,7 +2,7 @@
  * Reads and validates a saved plan. Errors give the location in the file. An invalid plan is rejected up front, because
  * a failure during the run would look like a bug in Kontiki.
  */
-import { ENSEMBLE_SIZE } from "../cluster/zookeeper-ensemble-member.js";
+import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/injector-registry.js";
 import { type Plan, PLAN, FAULT, type FaultPlan } from "./plan-schema.js";
 import { isObject, list, object, PlanFault, text, type Field, oneOf, reject } from "./field-validators.js";
@@ -55,7 +55,7 @@ function parse(json: string): unknown {
       throw new PlanFault(
         "it holds the results of many runs, one per line: keep one line that has a plan, or replay a seed with --seed",
       );
-    const { line, column, isCut } = placeOfFault(json);
+    const { line, column, isCut } = errorPosition(json);
     throw new PlanFault(
       isCut ? `truncated at line ${line}, column ${column}` : `invalid JSON at line ${line}, column ${column}`,
     );
@@ -79,7 +79,7 @@ export interface TextPosition {
  * lacks it.
  * @param text for which JSON.parse has thrown
  */
-export function placeOfFault(text: string): TextPosition {
+export function errorPosition(text: string): TextPosition {
   const open: ("{" | "[")[] = [];
   let wanted: "value" | "value or ]" | "key" | "key or }" | ":" | ", or end" | "nothing" = "value";
   let at = 0;

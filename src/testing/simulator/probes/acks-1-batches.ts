@@ -1,5 +1,5 @@
 /** Identifies the batches that leaders acknowledge with acks=1. */
-import type { Probes } from "./dispatch-io-to-probes.js";
+import type { Probes } from "./probe-observer.js";
 import type { BatchFact, PartitionBatches } from "./partition-batches.js";
 
 export function onAcksOne(

@@ -14,12 +14,12 @@ import { conditionOf } from "../../../controller/metadata/replica-disk-condition
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { AllowedLoss, Run } from "../run-types.js";
-import type { ControllerProbe } from "./controller-rpc-probe.js";
+import type { ControllerProbe } from "./controller-probe.js";
 import type { InjectedFaults } from "./injected-faults.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe, RowChanged } from "./metadata-probe.js";
 import type { BatchFact, PartitionBatches } from "./partition-batches.js";
-import type { BrokerProbe } from "./replica-state-probe.js";
+import type { BrokerProbe } from "./broker-probe.js";
 
 interface Sources {
   readonly metadata: MetadataProbe;

@@ -9,7 +9,7 @@ import type { ObjectFault, Run } from "../run-types.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { PartitionBatches } from "./partition-batches.js";
-import type { BrokerProbe } from "./replica-state-probe.js";
+import type { BrokerProbe } from "./broker-probe.js";
 import type { StoredPartition, TierProbe } from "./tier-probe.js";
 
 /** The records [base, next) need this object. */
@@ -65,7 +65,7 @@ export class DamagedObjects {
   }
 
   /** Called after each event, once the invariants have seen the replicas' states. */
-  look(): void {
+  observe(): void {
     if (this.#damaged.length === 0) return;
     for (const damaged of this.all) {
       if (!this.#leaderLacks(damaged)) continue;

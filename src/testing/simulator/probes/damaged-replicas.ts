@@ -1,11 +1,11 @@
 /**
  * The replicas whose files a fault has damaged, until they are repaired. Faults add the entries
- * (faults/survivable-replica-damage.ts). Probes use them to read past the damage, and invariants to exempt exactly the
+ * (faults/replica-damage-tracker.ts). Probes use them to read past the damage, and invariants to exempt exactly the
  * affected batches.
  */
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import { getOrInsert } from "../map-helpers.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 
 export interface BatchIdentity {
   readonly base: number;
@@ -36,9 +36,9 @@ export interface ReplicaDamage {
 
 export class DamagedReplicas {
   /** Emitted after a replica's files were damaged, and when they are found repaired. */
-  readonly onChanged = new Listeners<ReplicaDamage>();
+  readonly onChanged = new EventListeners<ReplicaDamage>();
   /** Emitted after a node's journal was damaged. */
-  readonly onJournalDamaged = new Listeners<number>();
+  readonly onJournalDamaged = new EventListeners<number>();
   /** The partitions, as `topic-index`, of which some replica has lost a producer snapshot. */
   readonly lostSnapshots = new Set<string>();
   /** The corrupt nodes whose list of non-durable replicas was damaged, so that they may not report a power loss. */

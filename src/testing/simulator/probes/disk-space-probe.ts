@@ -74,7 +74,7 @@ export class DiskSpaceProbe {
   }
 
   /** Called after each event. */
-  look(): void {
+  observe(): void {
     if (!this.isActive) return;
     const { nowMs } = this.run.sim;
     if (this.raft.leaders.size !== this.#elected.count) this.#elected = { count: this.raft.leaders.size, atMs: nowMs };

@@ -5,9 +5,9 @@
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { ObservedLife } from "../../sim-host/io-observer.js";
-import type { ControllerProbe } from "./controller-rpc-probe.js";
+import type { ControllerProbe } from "./controller-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
-import type { Listeners } from "./event-emitter.js";
+import type { EventListeners } from "./event-listeners.js";
 
 export interface FailedSync {
   readonly node: number;
@@ -19,7 +19,7 @@ export class FailedSyncs {
   /** Node → its failures, and the incarnation of a later process that has since requested its registration. */
   readonly #nodes = new Map<number, { readonly failed: readonly FailedSync[]; next: Uuid | null }>();
 
-  constructor(onSyncFailed: Listeners<FailedSync>, controllers: ControllerProbe, metadata: MetadataProbe) {
+  constructor(onSyncFailed: EventListeners<FailedSync>, controllers: ControllerProbe, metadata: MetadataProbe) {
     onSyncFailed.on((one) => {
       this.#nodes.set(one.node, { failed: [...(this.#nodes.get(one.node)?.failed ?? []), one], next: null });
     });

@@ -8,7 +8,7 @@ import { partitionsOf } from "../find-active-controller.js";
 import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { Run } from "../run-types.js";
-import type { ControllerProbe } from "./controller-rpc-probe.js";
+import type { ControllerProbe } from "./controller-probe.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { PartitionBatches } from "./partition-batches.js";

@@ -7,7 +7,7 @@ import {
   readBatchHeader,
   sizeAt,
 } from "../../../protocol/records/batch.js";
-import { type FileContent, PAGE_BYTES } from "../../sim-host/file-page-cache.js";
+import { type FileContent, PAGE_BYTES } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { BatchIdentity, ReplicaDamage } from "./damaged-replicas.js";
 import { numbered, type View } from "./segment-directory.js";

@@ -4,7 +4,7 @@
  */
 import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import { decodeJournal, type Redo } from "../../../broker/log/journal/journal-format.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { getOrInsert } from "../map-helpers.js";

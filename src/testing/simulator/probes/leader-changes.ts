@@ -9,7 +9,7 @@ import type { Incarnation } from "../cluster/node.js";
 import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { Run } from "../run-types.js";
-import type { Probes } from "./dispatch-io-to-probes.js";
+import type { Probes } from "./probe-observer.js";
 import type { RowChanged } from "./metadata-probe.js";
 import type { BatchFact } from "./partition-batches.js";
 

@@ -6,13 +6,13 @@ import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { MOVING_IN, MOVING_OUT } from "../../../broker/log/move/move-names.js";
 import { getOrInsert } from "../map-helpers.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import type { DamagedReplicas, ReplicaDamage } from "./damaged-replicas.js";
 import { isJournal, JournalProbe } from "./journal-probe.js";
 import { LogEvents, LogReplica } from "./replica-segments-probe.js";
 import { type BatchFact, PartitionBatches } from "./partition-batches.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 
 const PARTITION_METADATA = "/partition.metadata";
 
@@ -32,13 +32,13 @@ export class LogProbe extends LogEvents {
   readonly #nodes = new Map<number, NodeLogs>();
   readonly tracked = new Map<FileContent, LogReplica>();
 
-  readonly onCommitted = new Listeners<{ readonly partition: PartitionBatches; readonly fact: BatchFact }>();
+  readonly onCommitted = new EventListeners<{ readonly partition: PartitionBatches; readonly fact: BatchFact }>();
   /** A leader's high watermark is beyond the end of its log. */
-  readonly onMissing = new Listeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
+  readonly onMissing = new EventListeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
   /** After a power loss, a segment lacks bytes that a journal has. */
-  readonly onOnlyInJournal = new Listeners<FileContent>();
+  readonly onOnlyInJournal = new EventListeners<FileContent>();
   /** The volume of a replica was replaced by an empty one. */
-  readonly onLost = new Listeners<LogReplica>();
+  readonly onLost = new EventListeners<LogReplica>();
 
   /**
    * @param isCompacted whether a topic is compacted; called when its first replica is found

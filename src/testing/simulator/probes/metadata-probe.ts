@@ -5,7 +5,7 @@ import { replay } from "../../../controller/metadata/replay.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { PartitionImage, TopicImage } from "../../../controller/metadata/image-interfaces.js";
 import type { EntryFact } from "./raft-files-probe.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 
 /** A changed partition; `before` includes earlier records of the same batch. */
 export interface RowChanged {
@@ -25,14 +25,14 @@ const IMAGES_MAX = 2_000;
 
 export class MetadataProbe {
   image = ClusterImage.empty;
-  readonly onRecord = new Listeners<{
+  readonly onRecord = new EventListeners<{
     readonly record: MetadataRecord;
     readonly position: number;
     readonly image: ClusterImage;
   }>();
-  readonly onRow = new Listeners<RowChanged>();
+  readonly onRow = new EventListeners<RowChanged>();
   /** A batch that could not be applied. */
-  readonly onBroken = new Listeners<{ readonly position: number; readonly text: string }>();
+  readonly onBroken = new EventListeners<{ readonly position: number; readonly text: string }>();
   readonly #images = new Map<number, ClusterImage>();
   readonly #payloads = new Map<number, Uint8Array>();
   /** Topic, partition and leader epoch → leader. */

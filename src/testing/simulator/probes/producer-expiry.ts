@@ -2,7 +2,7 @@
 import { ERA_MS } from "../../sim-host/clock.js";
 import type { Run } from "../run-types.js";
 import { earliestPassedMs } from "../wall-clock-expiry.js";
-import { producerExpiryMs } from "../workload/data-loss-allowances.js";
+import { producerExpiryMs } from "../workload/run-allowances.js";
 import type { LogProbe } from "./log-probe.js";
 import type { LogReplica } from "./replica-segments-probe.js";
 import type { BatchFact } from "./partition-batches.js";

@@ -2,12 +2,12 @@
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { decodeMembership } from "../../../controller/raft/membership-codec-and-majority.js";
 import type { Membership } from "../../../controller/raft/types.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
-import { Listeners } from "./event-emitter.js";
-import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./durable-record-tracker.js";
+import { EventListeners } from "./event-listeners.js";
+import { type Positioned, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
 
 /** Identity of a voter, as `id/directory id`. A wiped node gets a new one. */
 export type VoterKey = string;
@@ -45,11 +45,15 @@ const SEGMENT_HEAD_BYTES = 32;
 /** Changes of the quorum's files on any disk. */
 export class RaftNodeEvents {
   /** Two entries with the same index and term but different content. */
-  readonly onConflict = new Listeners<{ readonly node: RaftNode; readonly known: EntryFact; readonly text: string }>();
-  readonly onEntry = new Listeners<{ readonly node: RaftNode; readonly fact: EntryFact }>();
-  readonly onCut = new Listeners<{ readonly node: RaftNode; readonly facts: readonly EntryFact[] }>();
-  readonly onVoteDurable = new Listeners<{ readonly node: RaftNode; readonly now: Vote }>();
-  readonly onSnapshot = new Listeners<{ readonly node: RaftNode; readonly point: SnapshotPoint }>();
+  readonly onConflict = new EventListeners<{
+    readonly node: RaftNode;
+    readonly known: EntryFact;
+    readonly text: string;
+  }>();
+  readonly onEntry = new EventListeners<{ readonly node: RaftNode; readonly fact: EntryFact }>();
+  readonly onCut = new EventListeners<{ readonly node: RaftNode; readonly facts: readonly EntryFact[] }>();
+  readonly onVoteDurable = new EventListeners<{ readonly node: RaftNode; readonly now: Vote }>();
+  readonly onSnapshot = new EventListeners<{ readonly node: RaftNode; readonly point: SnapshotPoint }>();
 }
 
 /** All entries that any node ever wrote, by index and term. */
@@ -197,7 +201,7 @@ export class RaftNode extends SegmentDirectory<EntryFact> implements RecordFileE
     at: number,
     before: EntryFact | null,
     file: RecordFile<EntryFact>,
-  ): Placed<EntryFact> | null => {
+  ): Positioned<EntryFact> | null => {
     if (bytes.length - at < RECORD_HEAD_BYTES || bytes.length < SEGMENT_HEAD_BYTES) return null;
     const length = bytes.readUInt32BE(at);
     const end = at + RECORD_HEAD_BYTES + length;

@@ -5,7 +5,7 @@
 import { memberKey, type Membership } from "../../../controller/raft/types.js";
 import { type EntryFact, EntryFacts, type RaftNode, RaftNodeEvents, type VoterKey } from "./raft-files-probe.js";
 import { readRaftMessage, type RaftMessage } from "./decode-raft-message.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 import type { Uncommitted } from "./uncommitted-metadata.js";
 
 export interface SentRaftMessage {
@@ -31,25 +31,29 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
   readonly committed: (EntryFact | null)[] = [null];
 
   /** A pre-vote request or its response. */
-  readonly onPreVote = new Listeners<SentRaftMessage>();
+  readonly onPreVote = new EventListeners<SentRaftMessage>();
   /** A vote request, or a granted vote. */
-  readonly onVote = new Listeners<SentRaftMessage>();
+  readonly onVote = new EventListeners<SentRaftMessage>();
   /** A successful response to an append, with the end of the follower's log. */
-  readonly onAppendResponse = new Listeners<SentRaftMessage>();
+  readonly onAppendResponse = new EventListeners<SentRaftMessage>();
   /** The first message of a leader in its term. */
-  readonly onLeads = new Listeners<SentRaftMessage>();
+  readonly onLeads = new EventListeners<SentRaftMessage>();
   /** Any append or snapshot message of a leader. */
-  readonly onLeading = new Listeners<SentRaftMessage>();
+  readonly onLeading = new EventListeners<SentRaftMessage>();
   /**
    * Emitted when a message arrives, with the sender's and receiver's node ids. Hello messages, which only open a
    * connection, are excluded.
    */
-  readonly onArrived = new Listeners<{ readonly from: number; readonly to: number; readonly isPreVote: boolean }>();
+  readonly onArrived = new EventListeners<{
+    readonly from: number;
+    readonly to: number;
+    readonly isPreVote: boolean;
+  }>();
   /** A new highest commit index. */
-  readonly onCommitAnnounced = new Listeners<AnnouncedCommit>();
-  readonly onCommitted = new Listeners<EntryFact>();
+  readonly onCommitAnnounced = new EventListeners<AnnouncedCommit>();
+  readonly onCommitted = new EventListeners<EntryFact>();
   /** Emitted when a node loses power, or its disk is wiped or corrupted. */
-  readonly onDiskInvalidated = new Listeners<RaftNode>();
+  readonly onDiskInvalidated = new EventListeners<RaftNode>();
 
   /** Term → its first leader. */
   readonly leaders = new Map<number, VoterKey>();

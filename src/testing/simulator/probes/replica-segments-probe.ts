@@ -2,7 +2,7 @@
 import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
 import { readControlRecord } from "../../../protocol/records/control-records.js";
 import { eachRecord } from "../../../protocol/records/record-reader.js";
-import type { FileContent } from "../../sim-host/file-page-cache.js";
+import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { checkpointedStart, markedStart } from "./saved-log-start.js";
@@ -10,41 +10,35 @@ import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-
 import { DamagedReplicas, explainsLack, isDestroyed, type ReplicaDamage } from "./damaged-replicas.js";
 import { batchAfterDeletedHole, isFiller, lacksFirstPage, nextIntactBatch } from "./intact-batches.js";
 import type { JournalProbe } from "./journal-probe.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 import { type BatchFact, isLeftOf, type PartitionBatches } from "./partition-batches.js";
-import {
-  type Placed,
-  type ReadRecord,
-  RecordFile,
-  type RecordFileEvents,
-  recordsOf,
-} from "./durable-record-tracker.js";
+import { type Positioned, type ReadRecord, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
 
 /** Events for changes to any replica's files. */
 export class LogEvents {
   damaged = new DamagedReplicas();
   /** Emitted when a batch is written that no replica had before. */
-  readonly onFirstWritten = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  readonly onFirstWritten = new EventListeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
   /**
    * Like `onFirstWritten`, but emitted once the batch's bytes can be read. It is not repeated if a node fetches or
    * copies its own batch again.
    */
-  readonly onFirstAdded = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  readonly onFirstAdded = new EventListeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
   /** `before` is the previous batch; null for the first one. */
-  readonly onAdded = new Listeners<{
+  readonly onAdded = new EventListeners<{
     readonly replica: LogReplica;
     readonly fact: BatchFact;
     readonly before: BatchFact | null;
   }>();
   /** Emitted when a node truncates its log, with the removed batches in offset order. */
-  readonly onCut = new Listeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
+  readonly onCut = new EventListeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
   /** Compaction or a repair replaced segments of a compacted log by a new one. */
-  readonly onCompacted = new Listeners<{
+  readonly onCompacted = new EventListeners<{
     readonly replica: LogReplica;
     readonly old: readonly SegmentBytes[];
     readonly fresh: SegmentBytes;
   }>();
-  readonly onConflict = new Listeners<{
+  readonly onConflict = new EventListeners<{
     readonly replica: LogReplica;
     readonly known: BatchFact;
     readonly text: string;
@@ -251,10 +245,10 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   bytesOf({ base }: BatchFact): Buffer | null {
     const file = this.#segmentFor(base, "written");
-    const placed = file?.written[lowerBound(file.written, base)];
-    return file === undefined || placed?.record.base !== base
+    const positioned = file?.written[lowerBound(file.written, base)];
+    return file === undefined || positioned?.record.base !== base
       ? null
-      : file.content.peek().subarray(placed.at, placed.end);
+      : file.content.peek().subarray(positioned.at, positioned.end);
   }
 
   /** Batches with base offsets from `offset` to below `end`. */
@@ -299,8 +293,8 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
 
   /** Skips a torn write that affects only deleted records, because recovery keeps the batches after it. */
   readonly #read: ReadRecord<BatchFact> = (bytes, from, before, file) => {
-    const placed = this.#readAt(bytes, from, before, file);
-    if (placed !== null || from >= bytes.length) return placed;
+    const positioned = this.#readAt(bytes, from, before, file);
+    if (positioned !== null || from >= bytes.length) return positioned;
     const expected = before === null ? file.base : before.last + 1;
     const next = batchAfterDeletedHole(bytes, from, expected, this.deletedEnd);
     if (next === null) this.#unread.add(file);
@@ -421,7 +415,7 @@ function endIn(batch: Buffer): BatchFact["end"] {
 function forgetHidden(files: readonly RecordFile<BatchFact>[]): boolean {
   let found = false;
   for (const [i, { content, written, durable }] of files.entries()) {
-    const isHidden = (one?: Placed<BatchFact>) =>
+    const isHidden = (one?: Positioned<BatchFact>) =>
       one !== undefined && one.record.base >= (files[i + 1]?.base ?? Infinity) && !content.isReadable(one.at, one.end);
     found ||= isHidden(written.at(-1));
     for (const list of [written, durable]) while (isHidden(list.at(-1))) list.pop();
@@ -454,7 +448,7 @@ function endOf(files: readonly RecordFile<BatchFact>[], view: View, replica: Log
 }
 
 /** Index of the first batch at or after an offset. */
-function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number {
+function lowerBound(list: readonly Positioned<BatchFact>[], offset: number): number {
   let [low, high] = [0, list.length];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -1,8 +1,8 @@
 /** Tracks the log files in a directory of a simulated disk. */
-import type { FileContent, SyncSnapshot } from "../../sim-host/file-page-cache.js";
+import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import type { RecordFile } from "./durable-record-tracker.js";
+import type { RecordFile } from "./record-file.js";
 
 /** Selects the content that a process would read now, or the content that would survive a power loss. */
 export type View = "written" | "durable";

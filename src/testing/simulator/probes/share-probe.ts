@@ -16,10 +16,10 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../protocol/wire/messages/79-share-acknowledge.js";
-import { Reader } from "../../../protocol/wire/message-declaration-dsl.js";
+import { Reader } from "../../../protocol/wire/message.js";
 import { eachRecord } from "../../../protocol/records/record-reader.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 import type { LogProbe } from "./log-probe.js";
 
 export const SHARE_APIS: ReadonlySet<number> = new Set([ShareFetchRequest.key, ShareAcknowledgeRequest.key]);
@@ -65,9 +65,9 @@ export interface StoredState extends TopicPartition {
 }
 
 export class ShareProbe {
-  readonly onRequest = new Listeners<ShareRequest>();
-  readonly onResponse = new Listeners<ShareResponse>();
-  readonly onStored = new Listeners<StoredState>();
+  readonly onRequest = new EventListeners<ShareRequest>();
+  readonly onResponse = new EventListeners<ShareResponse>();
+  readonly onStored = new EventListeners<StoredState>();
 
   constructor(logs: LogProbe) {
     logs.onFirstAdded.on(({ replica, fact }) => {

@@ -11,7 +11,7 @@ import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../..
 import type { BucketRequest, SimBucket } from "../../sim-host/bucket.js";
 import { getOrInsert } from "../map-helpers.js";
 import { SPARE_MACHINE } from "../run-types.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { PartitionBatches } from "./partition-batches.js";
@@ -29,16 +29,16 @@ export interface StoredPartition {
 }
 
 export class TierProbe {
-  readonly onCommitted = new Listeners<StoredPartition>();
+  readonly onCommitted = new EventListeners<StoredPartition>();
   /** A referenced object is missing or corrupt. */
-  readonly onUnreadable = new Listeners<string>();
-  readonly onOverwritten = new Listeners<string>();
-  readonly onRemoved = new Listeners<{ readonly key: string; readonly machine: string }>();
-  readonly onStored = new Listeners<BucketRequest>();
+  readonly onUnreadable = new EventListeners<string>();
+  readonly onOverwritten = new EventListeners<string>();
+  readonly onRemoved = new EventListeners<{ readonly key: string; readonly machine: string }>();
+  readonly onStored = new EventListeners<BucketRequest>();
   /** A node sends a write or a removal. */
-  readonly onRequest = new Listeners<BucketRequest>();
+  readonly onRequest = new EventListeners<BucketRequest>();
   /** A spare cluster sends a write or a removal. */
-  readonly onSpareRequest = new Listeners<BucketRequest>();
+  readonly onSpareRequest = new EventListeners<BucketRequest>();
   /** The keys of these requests. */
   readonly spareKeys = new Set<string>();
   /** Every key that a row has ever referenced. */

@@ -3,14 +3,14 @@
  * response was lost may also be committed, which shows in the metadata that the next controller loads.
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
-import { changesBetween } from "../../../controller/metadata/image-diff.js";
+import { changesBetween } from "../../../controller/metadata/change-log.js";
 import type { ClusterImage } from "../../../controller/metadata/image-implementation.js";
 import type { FeedBatch } from "../../../controller/metadata/stream-to-brokers.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../../../controller/metadata/records.js";
-import type { WrittenBatch, ZnodeLog } from "../../../controller/zookeeper/coordination/fenced-metadata-writer.js";
+import type { WrittenBatch, ZnodeLog } from "../../../controller/zookeeper/coordination/znode-log.js";
 import type { SimProcess } from "../../sim-host/machine.js";
 import type { SimNode } from "../cluster/node.js";
-import { Listeners } from "./event-emitter.js";
+import { EventListeners } from "./event-listeners.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { Uncommitted } from "./uncommitted-metadata.js";
 
@@ -31,9 +31,9 @@ interface Turn {
 
 export class ZooKeeperMetadataProbe implements Uncommitted {
   /** A new controller has read metadata that differs from what was committed. */
-  readonly onMisread = new Listeners<{ readonly node: number; readonly text: string }>();
+  readonly onMisread = new EventListeners<{ readonly node: number; readonly text: string }>();
   /** A replaced controller has committed a write that its successor has not read. */
-  readonly onStaleCommit = new Listeners<{ readonly node: number; readonly text: string }>();
+  readonly onStaleCommit = new EventListeners<{ readonly node: number; readonly text: string }>();
   #turns: Turn[] = [];
 
   constructor(readonly metadata: MetadataProbe) {}
@@ -46,7 +46,7 @@ export class ZooKeeperMetadataProbe implements Uncommitted {
     return this.mayBeBehind ? Number(this.metadata.image.position) : null;
   }
 
-  look(nodes: readonly SimNode[]): void {
+  observe(nodes: readonly SimNode[]): void {
     for (const { id, current } of nodes) {
       const log = current?.zookeeper?.membership.decisions ?? null;
       if (current === null || log === null || this.#turns.some((turn) => turn.log === log)) continue;

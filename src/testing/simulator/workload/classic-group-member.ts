@@ -10,10 +10,10 @@ import { LeaveGroupRequest, LeaveGroupResponse } from "../../../protocol/wire/me
 import { SyncGroupRequest, SyncGroupResponse } from "../../../protocol/wire/messages/14-sync-group.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
+import { MetadataCache } from "./metadata-cache.js";
 import { assigned, assignment, deal, subscription } from "./classic-assignment-protocol.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { Coordinator } from "./coordinator-client.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { CoordinatorClient } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 
 interface Joined {
@@ -26,7 +26,8 @@ const JOIN_SLACK_MS = 6_000;
 const UPSET_EVERY_MS = 1_000;
 const REBALANCE_MS = 6_000;
 const LATE = 0.3; // The probability that, after a rebalance, the member commits an offset with the previous generation.
-const LOOKS = 0.4; // The probability that a heartbeat is followed by an OffsetFetch to the cached coordinator.
+// The probability that a heartbeat is followed by an OffsetFetch to the cached coordinator.
+const OFFSET_FETCH_PROBABILITY = 0.4;
 /** Errors after which the member rejoins. After the first two, it rejoins with a new member id. */
 const REJOINS: readonly ErrorName[] = [
   "UNKNOWN_MEMBER_ID",
@@ -35,9 +36,9 @@ const REJOINS: readonly ErrorName[] = [
   "REBALANCE_IN_PROGRESS",
 ];
 
-export class GroupMember implements Actor {
-  readonly #view: ClusterView;
-  readonly #coordinator: Coordinator;
+export class ClassicGroupMember implements Actor {
+  readonly #view: MetadataCache;
+  readonly #coordinator: CoordinatorClient;
   readonly #instance: string | null;
   #memberId = "";
   #generation = -1;
@@ -52,8 +53,8 @@ export class GroupMember implements Actor {
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"group">,
   ) {
-    this.#view = new ClusterView(body, plan.topics);
-    this.#coordinator = new Coordinator(body, this.#view, plan.group);
+    this.#view = new MetadataCache(body, plan.topics);
+    this.#coordinator = new CoordinatorClient(body, this.#view, plan.group);
     this.#instance = plan.static ? body.client : null;
   }
 
@@ -109,7 +110,7 @@ export class GroupMember implements Actor {
     );
     if (!response.ok) return null;
     const { body } = response;
-    const error = await this.#judge(body.errorCode);
+    const error = await this.#handleError(body.errorCode);
     if (error === "NONE" || error === "MEMBER_ID_REQUIRED") this.#memberId = body.memberId;
     if (error !== "NONE") return null;
     if (body.generationId !== this.#generation) this.#before = this.#generation;
@@ -142,7 +143,7 @@ export class GroupMember implements Actor {
     );
     context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
     if (!response.ok) return null;
-    if ((await this.#judge(response.body.errorCode)) !== "NONE") return null;
+    if ((await this.#handleError(response.body.errorCode)) !== "NONE") return null;
     this.#sharedBy = this.#coordinator.lastResponder;
     const partitions = assigned(response.body.assignment).flatMap(({ topic, index }) =>
       this.#view.partitions(topic).filter((one) => one.index === index),
@@ -200,7 +201,7 @@ export class GroupMember implements Actor {
       let stays = true;
       if (atMs >= beatMs) {
         stays = await this.#heartbeat();
-        if (stays && begun && draws.chance(LOOKS)) await this.#coordinator.committed(partitions);
+        if (stays && begun && draws.chance(OFFSET_FETCH_PROBABILITY)) await this.#coordinator.committed(partitions);
         beatMs = world.clock.nowMs() + beatEveryMs;
       }
       if (stays && atMs >= commitMs) {
@@ -230,7 +231,7 @@ export class GroupMember implements Actor {
     if (!response.ok) return true;
     if (response.body.errorCode === 0 && this.#coordinator.lastResponder !== this.#sharedBy)
       this.body.context.site.cover("group lives on with another coordinator");
-    return !REJOINS.includes(await this.#judge(response.body.errorCode));
+    return !REJOINS.includes(await this.#handleError(response.body.errorCode));
   }
 
   /**
@@ -248,11 +249,11 @@ export class GroupMember implements Actor {
     });
     // Failed offsets are retried with the next commit.
     for (const { partition, offset } of failed) if (!what.has(partition)) what.set(partition, offset);
-    return !REJOINS.includes(await this.#judge(lastError));
+    return !REJOINS.includes(await this.#handleError(lastError));
   }
 
-  async #judge(code: number): Promise<ErrorName> {
-    const error = await this.#coordinator.judge(code);
+  async #handleError(code: number): Promise<ErrorName> {
+    const error = await this.#coordinator.handleError(code);
     if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_INSTANCE_ID") this.#memberId = "";
     return error;
   }

@@ -7,14 +7,14 @@ import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from "../../../protocol/wire/messages/10-find-coordinator.js";
-import type { Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../protocol/wire/message.js";
 import type { Commit, Member } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import { indexesByTopic, offsetsByTopic } from "./request-building-helpers.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { ClientProcess } from "./shared-client-context.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { ClientProcess } from "./client-context.js";
 import type { Fetcher } from "./fetcher.js";
-import { type RequestResult, outcomeIn } from "./broker-connection.js";
+import { type RequestResult, outcomeIn } from "./broker-link.js";
 import { listOffset } from "./list-offset.js";
 
 const ASK_MS = 5_000;
@@ -30,7 +30,7 @@ interface CommitsAs {
   readonly generation: number;
 }
 
-export class Coordinator {
+export class CoordinatorClient {
   /** This client's identity in the history. Used only with group coordinators. */
   readonly member: Member;
   #node: number | null = null;
@@ -43,7 +43,7 @@ export class Coordinator {
 
   constructor(
     readonly body: ClientProcess,
-    readonly view: ClusterView,
+    readonly view: MetadataCache,
     readonly key: string,
     readonly of: "group" | "transaction" = "group",
   ) {
@@ -76,7 +76,7 @@ export class Coordinator {
    * Handles a response's error code. Forgets the coordinator if it has moved, and backs off if it has moved or is
    * loading.
    */
-  async judge(code: number): Promise<ErrorName> {
+  async handleError(code: number): Promise<ErrorName> {
     const error = errorName(code);
     const hasMoved = remedyFor(error) === "find-coordinator";
     if (hasMoved) this.#node = null;
@@ -108,7 +108,7 @@ export class Coordinator {
     const group = version >= 8 ? body.groups[0] : body;
     if (group === undefined) return null;
     if (group.errorCode !== 0) {
-      await this.judge(group.errorCode);
+      await this.handleError(group.errorCode);
       return null;
     }
     const offsets = new Map<Partition, number>();

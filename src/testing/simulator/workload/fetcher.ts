@@ -8,9 +8,9 @@ import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-
 import type { Poll } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import { byTopic, indexesByTopic } from "./request-building-helpers.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { ClientProcess } from "./shared-client-context.js";
-import type { Link } from "./broker-connection.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { ClientProcess } from "./client-context.js";
+import type { BrokerLink } from "./broker-link.js";
 import { listOffset } from "./list-offset.js";
 import { InterruptibleSleeps } from "./interruptible-sleeps.js";
 import { readAll } from "./decode-fetched-records.js";
@@ -45,7 +45,7 @@ interface Position {
 type Shown = FetchResponse["responses"][number]["partitions"][number];
 
 interface Session {
-  link: Link;
+  link: BrokerLink;
   id: number;
   epoch: number;
   /** The partitions and positions that the broker has cached in the fetch session. */
@@ -75,7 +75,7 @@ export class Fetcher {
 
   constructor(
     readonly body: ClientProcess,
-    readonly view: ClusterView,
+    readonly view: MetadataCache,
     readonly options: FetcherOptions,
   ) {
     this.#naps = new InterruptibleSleeps(body.world.clock);
@@ -114,8 +114,8 @@ export class Fetcher {
     let session: Session | null = null;
     while (!this.#stopped) {
       // The loop for broker 1 also refreshes the metadata while any partition's leader is unknown.
-      const looks = node === 1 && this.#hasLeaderless();
-      if (looks) await this.view.refresh();
+      const needsMetadata = node === 1 && this.#hasLeaderless();
+      if (needsMetadata) await this.view.refresh();
       const nowMs = world.clock.nowMs();
       for (const one of this.positions.values())
         if (one.preferred !== null && one.preferred.untilMs <= nowMs) this.#prefer(one, null);
@@ -124,7 +124,9 @@ export class Fetcher {
       );
       const mine = here.filter((one) => one.restUntilMs <= nowMs);
       if (mine.length === 0) {
-        await this.#naps.take(Math.min(looks ? LEADERLESS_MS : IDLE_MS, ...here.map((one) => one.restUntilMs - nowMs)));
+        await this.#naps.take(
+          Math.min(needsMetadata ? LEADERLESS_MS : IDLE_MS, ...here.map((one) => one.restUntilMs - nowMs)),
+        );
         continue;
       }
       const link = await this.view.live(node, "fetch");

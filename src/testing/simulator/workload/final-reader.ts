@@ -5,9 +5,9 @@
  */
 import type { FinalLog, FinalPosition } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { Coordinator } from "./coordinator-client.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { CoordinatorClient } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 import { listOffset } from "./list-offset.js";
 import { readDeadLetters, shareLags } from "./share-lag-and-dead-letters.js";
@@ -29,7 +29,7 @@ export interface FinalTask {
 }
 
 const RETRY_MS = 250;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const TRIES = 80;
 const STUCK_MS = 10_000; // a consumer that makes no progress for this long is considered stuck
 const GROUP_STUCK_MS = 35_000; // allows for a dead member's session timeout and a rebalance
@@ -41,13 +41,13 @@ const SETTLE_MS = 3_000; // the time for every broker to receive the newest meta
 export class FinalReader implements Actor {
   /** A description of what the reader is waiting for, or null when it has finished. */
   pending: string | null = "the first response";
-  readonly #view: ClusterView;
+  readonly #view: MetadataCache;
 
   constructor(
     readonly body: ClientProcess,
     readonly task: FinalTask,
   ) {
-    this.#view = new ClusterView(body, task.topics);
+    this.#view = new MetadataCache(body, task.topics);
   }
 
   async run(): Promise<void> {
@@ -179,7 +179,7 @@ export class FinalReader implements Actor {
       stuck = at === before ? stuck + 1 : 0;
       before = at;
       this.#try(stuck > TRIES * 4 ? TRIES : 0, `${partition.text} beyond ${at} of ${end}`);
-      await world.clock.sleep(LOOK_MS);
+      await world.clock.sleep(POLL_MS);
     }
     fetcher.stop();
     const start = Math.max(first, await this.#offset(partition, "earliest"));
@@ -203,7 +203,7 @@ export class FinalReader implements Actor {
     topics: readonly string[],
     ends: ReadonlyMap<Partition, number>,
   ): Promise<readonly FinalPosition[]> {
-    const coordinator = new Coordinator(this.body, this.#view, group);
+    const coordinator = new CoordinatorClient(this.body, this.#view, group);
     const partitions = topics.flatMap((topic) => this.#view.partitions(topic));
     return this.#catchUp(`what ${group} has committed`, GROUP_STUCK_MS, ends, async () => {
       const committed = await coordinator.committed(partitions);
@@ -224,7 +224,7 @@ export class FinalReader implements Actor {
   /** Waits until the share group has no lag, and then reads its dead letters. */
   async #shareGroup(plan: ShareGroupPlan, ends: ReadonlyMap<Partition, number>): Promise<void> {
     const { context } = this.body;
-    const coordinator = new Coordinator(this.body, this.#view, plan.group);
+    const coordinator = new CoordinatorClient(this.body, this.#view, plan.group);
     const partitions = plan.topics.flatMap((topic) => this.#view.partitions(topic));
     const positions = await this.#catchUp(`the lag of ${plan.group}`, plan.lockMs + SHARE_STUCK_MS, ends, async () => {
       const lags = await shareLags(coordinator, partitions);

@@ -1,8 +1,8 @@
 /** Sends ListOffsets to a leader, for the log start offset, the end offset, or the offset of a timestamp. */
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
 import type { Partition } from "../oracle/client-operation-types.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { ClientProcess } from "./shared-client-context.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { ClientProcess } from "./client-context.js";
 
 const LIST_MS = 5_000;
 
@@ -12,7 +12,7 @@ const LIST_MS = 5_000;
  */
 export async function listOffset(
   body: ClientProcess,
-  view: ClusterView,
+  view: MetadataCache,
   partition: Partition,
   what: "earliest" | "latest" | "stable" | { readonly sinceMs: number },
 ): Promise<number | null> {

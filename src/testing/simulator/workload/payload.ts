@@ -4,7 +4,7 @@
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { crc32c } from "../../../platform/base/crc32c.js";
-import type { NewRecord } from "../../../protocol/records/batch-builder.js";
+import type { NewRecord } from "../../../protocol/records/build-batch.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { counterOf, FOREIGN, valueOf, type Write, writerOf } from "../oracle/client-operation-history.js";
 

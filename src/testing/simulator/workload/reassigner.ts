@@ -8,21 +8,21 @@ import {
 import type { AdminOp } from "../oracle/client-operation-history.js";
 import { outcomeOf } from "../oracle/error-outcomes.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { type Link, outcomeIn } from "./broker-connection.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { type BrokerLink, outcomeIn } from "./broker-link.js";
 
 const ASK_MS = 8_000;
 
 export class Reassigner implements Actor {
-  readonly #view: ClusterView;
+  readonly #view: MetadataCache;
   #open: AdminOp | null = null;
 
   constructor(
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"reassigner">,
   ) {
-    this.#view = new ClusterView(
+    this.#view = new MetadataCache(
       body,
       plan.topics.map(({ name }) => name),
     );
@@ -87,7 +87,7 @@ export class Reassigner implements Actor {
     context.endAdmin(op, outcome, why);
   }
 
-  async #elect(link: Link, topic: string, partitions: readonly number[]): Promise<void> {
+  async #elect(link: BrokerLink, topic: string, partitions: readonly number[]): Promise<void> {
     const { context, client } = this.body;
     const op = context.invokeAdmin(client, { kind: "elect", topic });
     this.#open = op;

@@ -8,8 +8,8 @@ import {
   CallRegistryResponse,
 } from "../../../protocol/wire/internal/schema-registry-tunnel-api.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
 
 const CALL_MS = 1_500;
 const READS_SHARE = 0.5;
@@ -22,16 +22,16 @@ interface RegistryResponse {
   readonly invokedMs: number;
 }
 
-export class Registrar implements Actor {
+export class SchemaRegistrar implements Actor {
   pending: string | null = "its last reads";
-  readonly #view: ClusterView;
+  readonly #view: MetadataCache;
   #count = 0;
 
   constructor(
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"registrar">,
   ) {
-    this.#view = new ClusterView(body);
+    this.#view = new MetadataCache(body);
   }
 
   async run(): Promise<void> {

@@ -10,8 +10,8 @@ import { eachRecord, type RecordView } from "../../../protocol/records/record-re
 import type { Partition } from "../oracle/client-operation-types.js";
 import type { DeadLetter } from "../oracle/share-history.js";
 import { byTopic, indexesByTopic } from "./request-building-helpers.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { Coordinator } from "./coordinator-client.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { CoordinatorClient } from "./coordinator-client.js";
 import { listOffset } from "./list-offset.js";
 import { identityHeader, valueIn } from "./payload.js";
 
@@ -26,7 +26,7 @@ const FETCH_MAX_BYTES = 4_000_000;
 
 /** @returns the lag of each partition for which it is known, or null if the request failed */
 export async function shareLags(
-  coordinator: Coordinator,
+  coordinator: CoordinatorClient,
   partitions: readonly Partition[],
 ): Promise<ReadonlyMap<Partition, number> | null> {
   const topics = indexesByTopic(partitions).map(({ name, partitions }) => ({ topicName: name, partitions }));
@@ -34,7 +34,7 @@ export async function shareLags(
     groups: [{ groupId: coordinator.key, topics }],
   });
   const group = response.ok ? response.body.groups[0] : undefined;
-  if (group === undefined || (await coordinator.judge(group.errorCode)) !== "NONE") return null;
+  if (group === undefined || (await coordinator.handleError(group.errorCode)) !== "NONE") return null;
   const lags = new Map<Partition, number>();
   for (const partition of partitions) {
     const found = group.topics
@@ -47,7 +47,7 @@ export async function shareLags(
 
 /** Reads a whole partition of a dead-letter topic. @returns null after an error */
 export async function readDeadLetters(
-  view: ClusterView,
+  view: MetadataCache,
   partition: Partition,
 ): Promise<readonly AddressedLetter[] | null> {
   const { body } = view;

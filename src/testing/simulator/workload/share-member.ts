@@ -8,20 +8,20 @@ import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { Coordinator } from "./coordinator-client.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { CoordinatorClient } from "./coordinator-client.js";
 import { InterruptibleSleeps } from "./interruptible-sleeps.js";
 import type { ShareGroupPlan } from "./share-group-settings.js";
-import { type Membership, ShareWorker } from "./share-consume-loop.js";
+import { type Membership, ShareWorker } from "./share-worker.js";
 
 const BEAT_MS = 1_000;
 const RETRY_MS = 200;
 const LEAVES = -1;
 
 export class ShareMember implements Actor {
-  readonly #view: ClusterView;
-  readonly #coordinator: Coordinator;
+  readonly #view: MetadataCache;
+  readonly #coordinator: CoordinatorClient;
   readonly #naps: InterruptibleSleeps;
   #workers: readonly ShareWorker[] = [];
   #epoch = 0;
@@ -32,8 +32,8 @@ export class ShareMember implements Actor {
     readonly body: ClientProcess,
     readonly plan: ShareGroupPlan,
   ) {
-    this.#view = new ClusterView(body, plan.topics);
-    this.#coordinator = new Coordinator(body, this.#view, plan.group);
+    this.#view = new MetadataCache(body, plan.topics);
+    this.#coordinator = new CoordinatorClient(body, this.#view, plan.group);
     this.#naps = new InterruptibleSleeps(body.world.clock);
     this.#view.onChange = () => this.#naps.wake();
   }
@@ -82,7 +82,7 @@ export class ShareMember implements Actor {
       subscribedTopicNames: isFull ? this.plan.topics : null,
     });
     this.body.context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
-    const error = response.ok ? await this.#coordinator.judge(response.body.errorCode) : null;
+    const error = response.ok ? await this.#coordinator.handleError(response.body.errorCode) : null;
     this.#isHeard = error === "NONE";
     if (error === "FENCED_MEMBER_EPOCH" || error === "UNKNOWN_MEMBER_ID") {
       this.#epoch = 0;

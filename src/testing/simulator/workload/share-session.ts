@@ -14,15 +14,15 @@ import {
   type AcquiredRecord,
   type Delivery,
   type ShareGroup,
-  VERDICTS,
+  ACKNOWLEDGE_TYPES,
 } from "../oracle/share-history.js";
 import { byTopic, indexesByTopic } from "./request-building-helpers.js";
-import type { ClientProcess } from "./shared-client-context.js";
-import { type RequestResult, type Link, outcomeIn } from "./broker-connection.js";
+import type { ClientProcess } from "./client-context.js";
+import { type RequestResult, type BrokerLink, outcomeIn } from "./broker-link.js";
 import { readAll } from "./decode-fetched-records.js";
 
 /** The acknowledgements for each partition, in ascending offset order. */
-export type Verdicts = ReadonlyMap<Partition, Acknowledgement["records"]>;
+export type AcknowledgementsByPartition = ReadonlyMap<Partition, Acknowledgement["records"]>;
 
 export interface FetchLimits {
   readonly maxWaitMs: number;
@@ -62,7 +62,7 @@ export class ShareSession {
 
   constructor(
     readonly body: ClientProcess,
-    readonly link: Link,
+    readonly link: BrokerLink,
     readonly group: ShareGroup,
     readonly memberId: string,
   ) {}
@@ -71,17 +71,21 @@ export class ShareSession {
     return !this.#isOver && this.link.isOpen;
   }
 
-  /** @param verdicts the acknowledgements to include, which must all belong to `partitions` */
-  async fetch(partitions: readonly Partition[], verdicts: Verdicts, limits: FetchLimits): Promise<Fetched> {
+  /** @param acknowledgements the acknowledgements to include, which must all belong to `partitions` */
+  async fetch(
+    partitions: readonly Partition[],
+    acknowledgements: AcknowledgementsByPartition,
+    limits: FetchLimits,
+  ): Promise<Fetched> {
     const { context, name: member, versions } = this.body;
     const { group } = this;
     const invokedMs = context.nowMs();
-    const listed = partitions.filter((one) => verdicts.has(one) || !this.#known.includes(one));
+    const listed = partitions.filter((one) => acknowledgements.has(one) || !this.#known.includes(one));
     const forgotten = this.#known.filter((one) => !partitions.includes(one));
     this.#known = partitions;
     this.#fetching = limits === NOTHING ? [] : partitions;
     const request = {
-      ...this.#begin(this.#epoch, listed, verdicts),
+      ...this.#begin(this.#epoch, listed, acknowledgements),
       ...limits,
       minBytes: Math.min(1, limits.maxBytes),
       forgottenTopicsData: indexesByTopic(forgotten),
@@ -110,17 +114,17 @@ export class ShareSession {
   }
 
   /** Renews locks with a ShareFetch that acquires no records. */
-  async renew(verdicts: Verdicts): Promise<void> {
-    await this.fetch(this.#known, verdicts, NOTHING);
+  async renew(acknowledgements: AcknowledgementsByPartition): Promise<void> {
+    await this.fetch(this.#known, acknowledgements, NOTHING);
   }
 
-  acknowledge(verdicts: Verdicts): Promise<void> {
-    return this.#acknowledge(this.#epoch, verdicts);
+  acknowledge(acknowledgements: AcknowledgementsByPartition): Promise<void> {
+    return this.#acknowledge(this.#epoch, acknowledgements);
   }
 
   /** Closes the session, which makes the broker release the records that the member still holds. */
-  async close(verdicts: Verdicts): Promise<void> {
-    if (this.isOpen && this.#epoch > 0) await this.#acknowledge(CLOSES, verdicts);
+  async close(acknowledgements: AcknowledgementsByPartition): Promise<void> {
+    if (this.isOpen && this.#epoch > 0) await this.#acknowledge(CLOSES, acknowledgements);
     this.#isOver = true;
   }
 
@@ -130,21 +134,21 @@ export class ShareSession {
     for (const one of this.#open) this.body.context.endAcknowledgement(one, "info", "the member died");
   }
 
-  async #acknowledge(epoch: number, verdicts: Verdicts): Promise<void> {
-    const request = this.#begin(epoch, [...verdicts.keys()], verdicts);
+  async #acknowledge(epoch: number, acknowledgements: AcknowledgementsByPartition): Promise<void> {
+    const request = this.#begin(epoch, [...acknowledgements.keys()], acknowledgements);
     const { share } = this.body.versions;
     const response = await this.link.ask(ShareAcknowledgeRequest, ShareAcknowledgeResponse, share, request, SLACK_MS);
     this.#end(response, (found) => found.errorCode);
   }
 
   /** @returns the fields that ShareFetch and ShareAcknowledge requests have in common */
-  #begin(shareSessionEpoch: number, listed: readonly Partition[], verdicts: Verdicts) {
+  #begin(shareSessionEpoch: number, listed: readonly Partition[], acknowledgements: AcknowledgementsByPartition) {
     const { context, name: member } = this.body;
     const { group, memberId } = this;
-    this.#open = [...verdicts].map(([partition, records]) =>
+    this.#open = [...acknowledgements].map(([partition, records]) =>
       context.invokeAcknowledgement({ group, partition, member, records }),
     );
-    const batchesOf = (one: Partition) => acknowledgementBatches(verdicts.get(one) ?? []);
+    const batchesOf = (one: Partition) => acknowledgementBatches(acknowledgements.get(one) ?? []);
     return {
       groupId: group.name,
       memberId,
@@ -188,7 +192,7 @@ export class ShareSession {
 }
 
 function renews({ records }: Acknowledgement): boolean {
-  return records.some(({ verdict }) => verdict === "renew");
+  return records.some(({ acknowledgeType }) => acknowledgeType === "renew");
 }
 
 function partitionIn<P extends { readonly partitionIndex: number }>(
@@ -222,10 +226,11 @@ export function acquiredIn({
 /** One batch for each run of consecutive offsets, with a single type if they all have the same. */
 export function acknowledgementBatches(records: Acknowledgement["records"]) {
   const runs: { readonly first: number; readonly types: number[] }[] = [];
-  for (const { offset, verdict } of records) {
+  for (const { offset, acknowledgeType } of records) {
     const run = runs.at(-1);
-    if (run !== undefined && run.first + run.types.length === offset) run.types.push(VERDICTS[verdict]);
-    else runs.push({ first: offset, types: [VERDICTS[verdict]] });
+    if (run !== undefined && run.first + run.types.length === offset)
+      run.types.push(ACKNOWLEDGE_TYPES[acknowledgeType]);
+    else runs.push({ first: offset, types: [ACKNOWLEDGE_TYPES[acknowledgeType]] });
   }
   return runs.map(({ first, types }) => ({
     firstOffset: BigInt(first),

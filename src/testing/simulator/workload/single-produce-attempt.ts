@@ -2,11 +2,11 @@
 import { isRetriable } from "../../../client/connection/retriable.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
-import type { Input } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../protocol/wire/message.js";
 import type { Write } from "../oracle/client-operation-history.js";
 import type { Completion } from "../oracle/client-operation-types.js";
-import type { ClientProcess } from "./shared-client-context.js";
-import { type Link, outcomeIn } from "./broker-connection.js";
+import type { ClientProcess } from "./client-context.js";
+import { type BrokerLink, outcomeIn } from "./broker-link.js";
 
 export interface Produced {
   readonly outcome: Completion;
@@ -43,7 +43,7 @@ export function nextAttempt(
 }
 
 export async function produce(
-  link: Link,
+  link: BrokerLink,
   version: number,
   request: Input<typeof ProduceRequest>,
   timeoutMs: number,

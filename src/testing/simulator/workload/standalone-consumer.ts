@@ -4,17 +4,17 @@
  */
 import type { FinalPosition } from "../oracle/client-operation-history.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
 import { Fetcher, type FetcherOptions } from "./fetcher.js";
 import { listOffset } from "./list-offset.js";
 
 const LIST_EVERY_MS = 2_500;
 const RETRY_MS = 200;
 
-export class Reader implements Actor {
+export class StandaloneConsumer implements Actor {
   readonly fetcher: Fetcher;
-  readonly view: ClusterView;
+  readonly view: MetadataCache;
 
   /** @param habits overrides the randomly chosen fetch options */
   constructor(
@@ -23,7 +23,7 @@ export class Reader implements Actor {
     habits: Partial<FetcherOptions> = {},
   ) {
     const draws = body.draws.fork("habits");
-    this.view = new ClusterView(body, [plan.topic]);
+    this.view = new MetadataCache(body, [plan.topic]);
     this.fetcher = new Fetcher(body, this.view, {
       maxWaitMs: plan.maxWaitMs,
       maxBytes: draws.pick([2_000, 50_000, 1_000_000]),

@@ -9,9 +9,9 @@ import {
   IncrementalAlterConfigsResponse,
 } from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
 import type { TopicPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import type { Link } from "./broker-connection.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import type { BrokerLink } from "./broker-link.js";
 import { type ShareGroupPlan, shareSettingsOf } from "./share-group-settings.js";
 
 const ASK_MS = 5_000;
@@ -34,10 +34,10 @@ export function fillerTopics(bytes: number): readonly TopicPlan[] {
   }));
 }
 
-export class Setup implements Actor {
+export class TopicSetup implements Actor {
   #left: readonly TopicPlan[];
   #groups: readonly ShareGroupPlan[];
-  readonly #view: ClusterView;
+  readonly #view: MetadataCache;
 
   constructor(
     readonly body: ClientProcess,
@@ -46,7 +46,7 @@ export class Setup implements Actor {
   ) {
     this.#groups = groups;
     this.#left = topics;
-    this.#view = new ClusterView(body);
+    this.#view = new MetadataCache(body);
   }
 
   async run(): Promise<void> {
@@ -93,7 +93,7 @@ export class Setup implements Actor {
   }
 
   /** @returns whether all groups have their settings */
-  async #configure(link: Link): Promise<boolean> {
+  async #configure(link: BrokerLink): Promise<boolean> {
     const done = await alterConfigs(
       link,
       GROUP,
@@ -106,7 +106,7 @@ export class Setup implements Actor {
 
 /** @returns the names of the resources that were altered */
 async function alterConfigs(
-  link: Link,
+  link: BrokerLink,
   resourceType: number,
   changes: readonly (readonly [name: string, configs: TopicPlan["configs"]])[],
 ): Promise<readonly string[]> {

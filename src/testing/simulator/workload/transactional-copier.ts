@@ -7,9 +7,9 @@ import { getOrInsert } from "../map-helpers.js";
 import type { Poll, Source } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { Coordinator } from "./coordinator-client.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { CoordinatorClient } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 import type { Draft } from "./transactional-partition-writer.js";
 import { TransactionalProducer, type Work } from "./transactional-producer.js";
@@ -21,10 +21,10 @@ const FORGETS = 0.01;
 const RECORDS_MAX = 200; // per transaction
 const BACKLOG_MAX = 20 * RECORDS_MAX;
 
-export class Copier implements Actor {
-  readonly #view: ClusterView;
+export class TransactionalCopier implements Actor {
+  readonly #view: MetadataCache;
   readonly #producer: TransactionalProducer;
-  readonly #group: Coordinator;
+  readonly #group: CoordinatorClient;
   #fetcher: Fetcher | null = null;
   /** The fetched records that are not copied yet, in order. */
   #polls: Poll[] = [];
@@ -33,9 +33,9 @@ export class Copier implements Actor {
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"copy">,
   ) {
-    this.#view = new ClusterView(body, [plan.from, plan.to]);
+    this.#view = new MetadataCache(body, [plan.from, plan.to]);
     this.#producer = new TransactionalProducer(body, this.#view, body.client, plan);
-    this.#group = new Coordinator(body, this.#view, plan.group);
+    this.#group = new CoordinatorClient(body, this.#view, plan.group);
   }
 
   async run(): Promise<void> {

@@ -2,12 +2,12 @@
  * Writes a transactional producer's batches to one partition, one at a time, and assigns their sequence numbers within
  * one producer epoch.
  */
-import { buildBatch } from "../../../protocol/records/batch-builder.js";
+import { buildBatch } from "../../../protocol/records/build-batch.js";
 import type { Transaction, Write, Writer } from "../oracle/client-operation-history.js";
 import type { Partition } from "../oracle/client-operation-types.js";
 import { outcomeOfAll } from "../oracle/error-outcomes.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { ClientProcess } from "./shared-client-context.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { ClientProcess } from "./client-context.js";
 import { recordsOf } from "./payload.js";
 import { nextAttempt, produce, type Produced } from "./single-produce-attempt.js";
 
@@ -33,7 +33,7 @@ export class TransactionalPartitionWriter {
 
   constructor(
     readonly body: ClientProcess,
-    readonly view: ClusterView,
+    readonly view: MetadataCache,
     readonly partition: Partition,
     readonly options: { readonly requestTimeoutMs: number; readonly giveUpMs: number },
   ) {}

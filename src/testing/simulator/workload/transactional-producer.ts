@@ -19,15 +19,15 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
-import type { Message } from "../../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../protocol/wire/message.js";
 import type { Commit, Identity, Transaction, Writer } from "../oracle/client-operation-history.js";
 import type { Completion, Partition } from "../oracle/client-operation-types.js";
 import { getOrInsert } from "../map-helpers.js";
 import { isRejection } from "../oracle/error-outcomes.js";
 import { indexesByTopic, offsetsByTopic } from "./request-building-helpers.js";
-import type { ClusterView } from "./client-metadata-cache.js";
-import type { ClientProcess } from "./shared-client-context.js";
-import { Coordinator } from "./coordinator-client.js";
+import type { MetadataCache } from "./metadata-cache.js";
+import type { ClientProcess } from "./client-context.js";
+import { CoordinatorClient } from "./coordinator-client.js";
 import { type Draft, TransactionalPartitionWriter } from "./transactional-partition-writer.js";
 
 /** The steps of one transaction, in order. */
@@ -41,7 +41,7 @@ export interface Work {
 }
 
 export interface GroupOffsets {
-  readonly group: Coordinator;
+  readonly group: CoordinatorClient;
   /** The consumed offset to commit for each partition. */
   readonly read: ReadonlyMap<Partition, number>;
 }
@@ -58,8 +58,8 @@ const SECOND_SINCE = 5;
 const CLASSIC_MAX_VERSION = 4; // the highest version of EndTxn and TxnOffsetCommit before transaction protocol v2
 
 export class TransactionalProducer {
-  readonly coordinator: Coordinator;
-  readonly #lanes = new Map<Partition, TransactionalPartitionWriter>();
+  readonly coordinator: CoordinatorClient;
+  readonly #writers = new Map<Partition, TransactionalPartitionWriter>();
   #identity: Identity | null = null;
   /** Whether the producer needs a new epoch, because an outcome is unknown or its epoch has ended. */
   #stale = true;
@@ -74,11 +74,11 @@ export class TransactionalProducer {
 
   constructor(
     readonly body: ClientProcess,
-    readonly view: ClusterView,
+    readonly view: MetadataCache,
     readonly transactionalId: string,
     readonly options: TransactionalOptions,
   ) {
-    this.coordinator = new Coordinator(body, view, transactionalId, "transaction");
+    this.coordinator = new CoordinatorClient(body, view, transactionalId, "transaction");
   }
 
   get isReady(): boolean {
@@ -114,7 +114,7 @@ export class TransactionalProducer {
     );
     context.tally(!reply.ok ? "info" : reply.body.errorCode === 0 ? "ok" : "fail");
     if (!reply.ok) return "later";
-    const error = await this.coordinator.judge(reply.body.errorCode);
+    const error = await this.coordinator.handleError(reply.body.errorCode);
     if (error === "NONE") {
       this.#goOnAs(reply.body.producerId, reply.body.producerEpoch, invokedMs);
       return "NONE";
@@ -133,7 +133,7 @@ export class TransactionalProducer {
     this.#identity = { transactionalId, producerId, epoch, invokedMs, givenMs: context.nowMs() };
     this.#second = null;
     this.#writer = context.writer(name, { idempotent: true, perBatch: PER_BATCH });
-    this.#lanes.clear();
+    this.#writers.clear();
     context.add({ f: "identity", identity: this.#identity });
   }
 
@@ -169,7 +169,7 @@ export class TransactionalProducer {
     for (const [i, round] of work.rounds.entries()) {
       if (i > 0) await this.body.world.clock.sleep(work.thinkMs);
       const done = await Promise.all(
-        round.map((draft) => this.#lane(draft.partition).write({ ...draft, transaction, writer, second })),
+        round.map((draft) => this.#writerOf(draft.partition).write({ ...draft, transaction, writer, second })),
       );
       if (done.includes(false)) return false;
     }
@@ -179,10 +179,10 @@ export class TransactionalProducer {
     return this.#commitOffsets(identity, offsets, second);
   }
 
-  #lane(partition: Partition): TransactionalPartitionWriter {
+  #writerOf(partition: Partition): TransactionalPartitionWriter {
     const { requestTimeoutMs, timeoutMs: giveUpMs } = this.options;
     return getOrInsert(
-      this.#lanes,
+      this.#writers,
       partition,
       () => new TransactionalPartitionWriter(this.body, this.view, partition, { requestTimeoutMs, giveUpMs }),
     );
@@ -244,7 +244,7 @@ export class TransactionalProducer {
    * @returns whether it succeeded
    */
   async #insist<Q, QIn, R, RIn>(
-    coordinator: Coordinator,
+    coordinator: CoordinatorClient,
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
     version: number,
@@ -260,7 +260,7 @@ export class TransactionalProducer {
       context.tally(code === null ? "info" : code === 0 ? "ok" : "fail");
       if (code === 0) return true;
       if (code !== null) {
-        const error = await coordinator.judge(code);
+        const error = await coordinator.handleError(code);
         if (isRejection("end", error) || FENCED.has(error)) return false;
       }
       await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
@@ -300,7 +300,7 @@ export class TransactionalProducer {
           if (version >= SECOND_SINCE && !this.#stale) this.#goOnAs(producerId, producerEpoch, invokedMs);
           return;
         }
-        const error = await this.coordinator.judge(errorCode);
+        const error = await this.coordinator.handleError(errorCode);
         if (isRejection("end", error)) {
           this.#stale = true;
           return this.#settle(transaction, unknowns === 0 ? "fail" : "info", error);

@@ -11,11 +11,11 @@ import {
 } from "../../../protocol/wire/messages/81-remove-raft-voter.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
 import type { Removals } from "../run-types.js";
-import { ClusterView } from "./client-metadata-cache.js";
-import type { Actor, ClientProcess } from "./shared-client-context.js";
-import { outcomeIn } from "./broker-connection.js";
+import { MetadataCache } from "./metadata-cache.js";
+import type { Actor, ClientProcess } from "./client-context.js";
+import { outcomeIn } from "./broker-link.js";
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 const ADD_MS = 4_000;
 const REMOVE_MS = 12_000;
 /** A removal that got no response may still take effect within this time. */
@@ -29,7 +29,7 @@ interface Member {
 }
 
 export class VoterAdmin implements Actor {
-  readonly #view: ClusterView;
+  readonly #view: MetadataCache;
   /** Each voter whose removal was ever requested → the time until which the removal may still take effect. */
   readonly #asked = new Map<number, number>();
   /** The number of consecutive polls that listed all voters. A single response may come from a deposed leader. */
@@ -42,7 +42,7 @@ export class VoterAdmin implements Actor {
     readonly plan: ClientPlan<"voter-admin">,
     readonly removals: Removals,
   ) {
-    this.#view = new ClusterView(body);
+    this.#view = new MetadataCache(body);
   }
 
   async run(): Promise<void> {
@@ -63,14 +63,17 @@ export class VoterAdmin implements Actor {
     return result;
   }
 
-  async #look(): Promise<{ readonly voters: readonly Member[]; readonly observers: readonly Member[] } | null> {
+  async #describeQuorum(): Promise<{
+    readonly voters: readonly Member[];
+    readonly observers: readonly Member[];
+  } | null> {
     const link = await this.#view.any();
     const response = await link?.ask(
       DescribeQuorumRequest,
       DescribeQuorumResponse,
       2,
       { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
-      LOOK_MS,
+      POLL_MS,
     );
     if (response?.ok !== true || response.body.errorCode !== 0) return null;
     const { nodes, topics } = response.body;
@@ -86,7 +89,7 @@ export class VoterAdmin implements Actor {
 
   async #remove(): Promise<void> {
     const { draws, context, world } = this.body;
-    const quorum = await this.#look();
+    const quorum = await this.#describeQuorum();
     if (quorum === null || !context.mayDisrupt) return;
     const { id, directoryId } = draws.pick(quorum.voters);
     const link = await this.#view.any();
@@ -108,7 +111,7 @@ export class VoterAdmin implements Actor {
   async #putBack(): Promise<boolean> {
     if (this.#asked.size === 0) return false;
     const { world, context, draws } = this.body;
-    const quorum = await this.#look();
+    const quorum = await this.#describeQuorum();
     if (quorum === null) return true;
     const out = [...this.#asked.keys()].filter((id) => !quorum.voters.some((one) => one.id === id));
     this.#whole = out.length > 0 ? 0 : this.#whole + 1;

@@ -7,27 +7,27 @@
  * A client whose process dies is restarted after a delay, without its previous state. The outcomes of its in-flight
  * operations remain unknown.
  */
-import { Oracle } from "../oracle/client-history-checker.js";
+import { Oracle } from "../oracle/oracle.js";
 import type { SimProcess } from "../../sim-host/machine.js";
 import type { ClientPlan } from "../plan/plan-schema.js";
 import { type Counts, type Removals, type Run, textOf } from "../run-types.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { Admin, adminTopics } from "./topic-admin-client.js";
-import { Bank } from "./bank-transfers.js";
-import { type Actor, type ClientProcess, Context, type Site } from "./shared-client-context.js";
-import { ConsumerMember } from "./kip848-group-member.js";
-import { Copier } from "./transactional-copier.js";
-import { DiskMover } from "./log-dir-move-client.js";
+import { TopicAdmin, adminTopics } from "./topic-admin.js";
+import { Bank } from "./bank.js";
+import { type Actor, type ClientProcess, ClientContext, type Site } from "./client-context.js";
+import { ConsumerGroupMember } from "./consumer-group-member.js";
+import { TransactionalCopier } from "./transactional-copier.js";
+import { DiskMover } from "./disk-mover.js";
 import { FinalReader } from "./final-reader.js";
-import { GroupMember } from "./classic-group-member.js";
-import { OffsetMonitor } from "./committed-offset-poller.js";
+import { ClassicGroupMember } from "./classic-group-member.js";
+import { OffsetMonitor } from "./offset-monitor.js";
 import { Producer } from "./producer.js";
-import { Reader } from "./standalone-consumer.js";
-import { fillerTopics, Setup } from "./topic-setup.js";
+import { StandaloneConsumer } from "./standalone-consumer.js";
+import { fillerTopics, TopicSetup } from "./topic-setup.js";
 import { Reassigner } from "./reassigner.js";
-import { Registrar } from "./schema-registrar.js";
+import { SchemaRegistrar } from "./schema-registrar.js";
 import { ShareMember } from "./share-member.js";
-import { RunAllowances } from "./data-loss-allowances.js";
+import { RunAllowances } from "./run-allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
 import { drawVersions, NEWEST, type Versions } from "./request-building-helpers.js";
 
@@ -48,7 +48,7 @@ interface Client {
 
 export class Workload {
   readonly oracle: Oracle;
-  readonly #context: Context;
+  readonly #context: ClientContext;
   readonly #clients: Client[] = [];
   readonly #seeded: SeededRandom;
   #closed = false;
@@ -79,7 +79,7 @@ export class Workload {
       cover: (point) => run.cover(point),
       starts: (host) => sim.machine(host).starts,
     };
-    this.#context = new Context(site, this.oracle);
+    this.#context = new ClientContext(site, this.oracle);
     const others = sim.onHalt;
     sim.onHalt = (halt) => {
       others(halt);
@@ -90,7 +90,7 @@ export class Workload {
     this.#add(
       "setup",
       NEWEST,
-      (body) => new Setup(body, [...plan.topics, ...fillerTopics(plan.metadataBytes ?? 0)], shareGroups),
+      (body) => new TopicSetup(body, [...plan.topics, ...fillerTopics(plan.metadataBytes ?? 0)], shareGroups),
     );
     for (const client of plan.clients) this.#addPlanned(client);
   }
@@ -167,7 +167,8 @@ export class Workload {
       shareGroups: plan.clients.filter((client) => client.kind === "share-group"),
       others: admins.flat().filter((name) => !trims.includes(name)),
       groups: plan.clients.filter((client) => client.kind === "group" || client.kind === "consumers"),
-      positions: () => this.#clients.flatMap(({ actor }) => (actor instanceof Reader ? actor.positions : [])),
+      positions: () =>
+        this.#clients.flatMap(({ actor }) => (actor instanceof StandaloneConsumer ? actor.positions : [])),
     };
     this.#add("final", NEWEST, (body) => new FinalReader(body, task));
   }
@@ -238,17 +239,17 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
     case "producer":
       return new Producer(body, plan);
     case "reader":
-      return new Reader(body, plan);
+      return new StandaloneConsumer(body, plan);
     case "group":
-      return new GroupMember(body, plan);
+      return new ClassicGroupMember(body, plan);
     case "consumers":
-      return new ConsumerMember(body, plan);
+      return new ConsumerGroupMember(body, plan);
     case "share-group":
       return new ShareMember(body, plan);
     case "bank":
       return new Bank(body, plan);
     case "copy":
-      return new Copier(body, plan);
+      return new TransactionalCopier(body, plan);
     case "onlooker":
       return new OffsetMonitor(body, plan);
     case "reassigner":
@@ -256,9 +257,9 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
     case "disk-mover":
       return new DiskMover(body, plan);
     case "admin":
-      return new Admin(body, plan);
+      return new TopicAdmin(body, plan);
     case "registrar":
-      return new Registrar(body, plan);
+      return new SchemaRegistrar(body, plan);
     case "voter-admin":
       return new VoterAdmin(body, plan, removals);
   }

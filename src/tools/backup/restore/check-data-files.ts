@@ -1,7 +1,7 @@
 /** Checks that a restore's data files are readable, before anything is changed. */
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { forEachConcurrently, Pace } from "../concurrency-and-throttling.js";
+import { forEachConcurrently, Throttle } from "../throttle.js";
 import { unreadableFiles } from "../catalog.js";
 import { chunkKey, type StoredLog } from "../manifest.js";
 import { getWhole, type Store, StoreError } from "../store/store.js";
@@ -38,6 +38,10 @@ export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Pr
  * incomplete.
  * @throws UserError
  */
-export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
-  throwIfFaults([...(await findCorruption(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
+export async function verifyFiles(
+  store: Store,
+  topics: readonly TopicPlan[],
+  { clock, line }: Throttle,
+): Promise<void> {
+  throwIfFaults([...(await findCorruption(store, logsOf(topics), new Throttle(clock, line))).faults.values()]);
 }

@@ -12,7 +12,7 @@ import { isWanted, PARTS, type WantedParts } from "../include-exclude-options.js
 import { byCluster, clusterOf, hasRecords, lastBeforeLoss, ofCluster, unwantedIn } from "../retention-policy.js";
 import type { Store } from "../store/store.js";
 import { restoreAgain } from "./suggested-commands.js";
-import type { Placed } from "./types.js";
+import type { LocatedRestoreOptions } from "./types.js";
 
 export interface Wanted extends WantedParts {
   readonly untilMs?: number | undefined;
@@ -50,7 +50,11 @@ export function requireCluster(chosen: Header, { cluster }: Wanted): void {
 }
 
 /** Describes the parts that the backup was denied access to, and how to restore them from an earlier backup. */
-export async function deniedPartNotes(store: Store, chosen: Header, wanted: Placed): Promise<readonly string[]> {
+export async function deniedPartNotes(
+  store: Store,
+  chosen: Header,
+  wanted: LocatedRestoreOptions,
+): Promise<readonly string[]> {
   const denied = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
   if (denied.length === 0) return [];
   const { headers } = await readCatalog(store).catch((error: unknown) => {
@@ -64,7 +68,10 @@ export async function deniedPartNotes(store: Store, chosen: Header, wanted: Plac
     const last = earlier.findLast(({ without }) => !without.includes(part));
     if (part === "groups" || last === undefined) return `the backup was made ${text}`;
     const without = PARTS.filter((one) => one !== part);
-    const command = restoreAgain({ places: wanted.places, topics: null }, { backup: last.id, with: [part], without });
+    const command = restoreAgain(
+      { locationArguments: wanted.locationArguments, topics: null },
+      { backup: last.id, with: [part], without },
+    );
     return `this backup was denied access to the cluster's ${part}; run ${command} to add them from the backup of ${timeText(last.pointMs)}`;
   });
 }

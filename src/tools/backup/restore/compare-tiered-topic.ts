@@ -18,7 +18,7 @@ import { committedBatches, type Cut } from "./committed-batches.js";
 import { batchAt, type Tail } from "./read-target-log.js";
 import type { Continuation } from "./resume-check.js";
 import { beside, restoreAgain } from "./suggested-commands.js";
-import type { Placed, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, TopicPlan } from "./types.js";
 
 export async function tieredAmong(side: ClusterClient, topics: readonly string[]): Promise<ReadonlySet<string>> {
   if (topics.length === 0) return new Set();
@@ -83,10 +83,14 @@ export function raisedToStarts(groups: readonly StoredGroup[], topics: readonly 
 const partitionNames = (name: string, cuts: TopicPlan["cuts"]) =>
   someNames(cuts.map(({ log }) => `${name}-${log.partition}`));
 
-const alongside = ({ stored }: TopicPlan, options: Placed, there: ReadonlySet<string | null>) =>
+const alongside = ({ stored }: TopicPlan, options: LocatedRestoreOptions, there: ReadonlySet<string | null>) =>
   `${restoreAgain(options, beside(stored.name, there))} restores the backup's version alongside`;
 
-export function keptNotes(topics: readonly TopicPlan[], options: Placed, there: ReadonlySet<string | null>): string[] {
+export function keptNotes(
+  topics: readonly TopicPlan[],
+  options: LocatedRestoreOptions,
+  there: ReadonlySet<string | null>,
+): string[] {
   const kept = topics.filter(({ action }) => action === "keep");
   if (kept.length === 0) return [];
   const lacks = kept.flatMap((topic) => {
@@ -101,7 +105,7 @@ export function keptNotes(topics: readonly TopicPlan[], options: Placed, there: 
 /** Appending these records at other offsets would shift all later ones, and invalidate the committed offsets. */
 export function displacedRecords(
   topics: readonly TopicPlan[],
-  options: Placed,
+  options: LocatedRestoreOptions,
   there: ReadonlySet<string | null>,
 ): string[] {
   return topics.flatMap((topic) => {

@@ -19,7 +19,7 @@ import type { Store } from "../store/store.js";
 import { errorOf, grantAdvice, permissionOn } from "../../../client/cluster/error-responses.js";
 import { beside, restoreAgain } from "./suggested-commands.js";
 import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schema-registry-warnings.js";
-import type { Placed, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, TopicPlan } from "./types.js";
 import { deletedBefore, type DeletedTopic } from "./topics-in-earlier-backups.js";
 
 /** The permissions that a restore needs on each topic. CREATE is checked when the topic's settings are validated. */
@@ -30,7 +30,7 @@ export const replacedIn = <T extends TopicPlan>(topics: readonly T[]): readonly 
   topics.filter(({ action }) => action === "replace");
 
 interface Context {
-  readonly options: Placed;
+  readonly options: LocatedRestoreOptions;
   readonly header: Header;
   readonly there: ReadonlySet<string | null>;
 }

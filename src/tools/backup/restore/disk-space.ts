@@ -11,7 +11,7 @@ import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
 import { alterTopic, aimAt } from "./suggested-commands.js";
-import type { Placed, PlannedCut } from "./types.js";
+import type { LocatedRestoreOptions, PlannedCut } from "./types.js";
 import { replacedIn } from "./conflicting-topics.js";
 import type { TopicSpec } from "./topic-specs.js";
 
@@ -27,7 +27,7 @@ function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "e
 export async function requireDiskSpace(
   side: ClusterClient,
   topics: readonly TopicSpec[],
-  options: Placed,
+  options: LocatedRestoreOptions,
 ): Promise<readonly string[]> {
   if (options.sizeCheck === false) return [];
   const replaced = replacedIn(topics).map(({ name }) => name);
@@ -45,14 +45,14 @@ export async function requireDiskSpace(
         };
       }),
     );
-    return checkTargetDiskSpace(side, incoming, replaced, aimAt(options.places));
+    return checkTargetDiskSpace(side, incoming, replaced, aimAt(options.locationArguments));
   };
-  const verdict = await check(() => false);
-  if (verdict.is === "short")
+  const result = await check(() => false);
+  if (result.is === "short")
     throw new UserError(
-      `nothing was restored: ${verdict.text}\n  the size includes aborted records: with --no-size-check the restore starts anyway, and waits if it reaches that limit`,
+      `nothing was restored: ${result.text}\n  the size includes aborted records: with --no-size-check the restore starts anyway, and waits if it reaches that limit`,
     );
-  if (verdict.is === "unknown") return [verdict.text];
+  if (result.is === "unknown") return [result.text];
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
   if (options.dryRun !== true || atRisk.length === 0) return []; // a real restore reports disk pressure at the end
   const isNear = (await check((topic) => atRisk.includes(topic))).is === "short";
@@ -63,16 +63,21 @@ export async function requireDiskSpace(
 export async function pressedTopics(side: ClusterClient, topics: readonly TopicSpec[]): Promise<readonly TopicSpec[]> {
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
   if (atRisk.length === 0) return [];
-  const { survey } = await readDiskUsage(side, 0);
-  const near = ("disks" in survey ? survey.disks : []).filter((one) => one.freeBytes < nearBytesOf(one.reserveBytes));
+  const { inventory } = await readDiskUsage(side, 0);
+  const near = ("disks" in inventory ? inventory.disks : []).filter(
+    (one) => one.freeBytes < nearBytesOf(one.reserveBytes),
+  );
   const names = new Set(near.flatMap(({ replicas }) => Array.from(replicas.values(), ({ topic }) => topic)));
   return atRisk.filter(({ name }) => names.has(name));
 }
 
-export function pressureNote(topics: readonly TopicSpec[], { sameRetention, places }: Placed): string {
+export function pressureNote(
+  topics: readonly TopicSpec[],
+  { sameRetention, locationArguments }: LocatedRestoreOptions,
+): string {
   const names = topics.map(({ name }) => name);
   const near = `${someNames(names)}: after the restore, free disk space is close to the disk reserve`;
   if (sameRetention === true) return `${near}, and ${UNDER_PRESSURE}=delete will delete records`;
-  const command = alterTopic(places, names[0] ?? "", "--config", `${UNDER_PRESSURE}=delete`);
+  const command = alterTopic(locationArguments, names[0] ?? "", "--config", `${UNDER_PRESSURE}=delete`);
   return `${near}, so ${UNDER_PRESSURE} is set to keep, and producers are blocked once the disk is full; after you have freed disk space, run ${command} to revert the setting`;
 }

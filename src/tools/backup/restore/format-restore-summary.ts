@@ -9,7 +9,7 @@ import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { type Chunk, sum } from "../manifest.js";
 import { seconds } from "../format-backup-summary.js";
 import { restoreAgain } from "./suggested-commands.js";
-import type { Placed } from "./types.js";
+import type { LocatedRestoreOptions } from "./types.js";
 import { chunksOf, chunksToRead } from "./committed-batches.js";
 import type { GroupState } from "./group-offsets-and-settings.js";
 import { deletedText } from "./conflicting-topics.js";
@@ -35,7 +35,7 @@ interface Circumstances {
   readonly notes: readonly string[];
   /** The topics that --replace deletes. */
   readonly deleted: readonly TopicLoss[];
-  readonly options: Placed;
+  readonly options: LocatedRestoreOptions;
   readonly spentMs: number;
 }
 
@@ -151,7 +151,11 @@ export function restoreResult(
 const sizeOf = (chunks: readonly Chunk[]) => ({ files: chunks.length, bytes: sum(chunks, (one) => one.bytes) });
 
 /** Describes intentional differences between the cluster and the backup. */
-function differenceNotes({ topics, manifest }: Plan, { ends, groups }: Restored, options: Placed): readonly string[] {
+function differenceNotes(
+  { topics, manifest }: Plan,
+  { ends, groups }: Restored,
+  options: LocatedRestoreOptions,
+): readonly string[] {
   const waiting = topics.flatMap(({ name, cuts }) =>
     cuts.flatMap(({ log: { partition }, end }) => {
       const key = partitionKey({ topic: name, partition });

@@ -1,6 +1,6 @@
 /** The offsets and settings of groups in a restore. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../protocol/wire/message.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record-reader.js";
 import { awaitCoordinator } from "../../copy/await-coordinator.js";
 import { isOtherType, offsetsOf } from "../../copy/copy-group-offsets.js";
@@ -8,13 +8,13 @@ import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { addSettings, changeSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { forEachConcurrently } from "../concurrency-and-throttling.js";
+import { forEachConcurrently } from "../throttle.js";
 import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { describeGroup } from "../../../client/admin/groups.js";
 import { type CommittedOffset, decodeOffsetRecord } from "../../../client/admin/committed-offsets.js";
 import { restoreAgain } from "./suggested-commands.js";
-import type { Placed } from "./types.js";
+import type { LocatedRestoreOptions } from "./types.js";
 import { committedBatches, cutOf, mayLackKeys } from "./committed-batches.js";
 
 /**
@@ -61,7 +61,7 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
 export async function requireCoordinator(
   side: ClusterClient,
   [first]: readonly StoredGroup[],
-  options: Placed,
+  options: LocatedRestoreOptions,
   warn: (text: string) => void,
 ): Promise<void> {
   if (first === undefined) return;
@@ -121,7 +121,7 @@ export async function restoreGroups(side: ClusterClient, groups: readonly Stored
 export async function restoreGroupSettings(
   side: ClusterClient,
   all: readonly StoredGroupSettings[],
-  { standby }: Placed,
+  { standby }: LocatedRestoreOptions,
 ) {
   const rejections: string[] = [];
   await forEachConcurrently(all, async ({ group, settings }) => {

@@ -1,10 +1,10 @@
 /** Describes where an incremental restore deletes records, or differs from a restore into an empty cluster. */
 import { someNames } from "../../../platform/format/lists.js";
 import { restoreAgain } from "./suggested-commands.js";
-import type { Placed, PlannedCut, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, PlannedCut, TopicPlan } from "./types.js";
 
 interface Context {
-  readonly options: Placed;
+  readonly options: LocatedRestoreOptions;
   readonly backup: string;
   /** The topics of the cluster. */
   readonly there: ReadonlySet<string | null>;

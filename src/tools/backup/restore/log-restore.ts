@@ -6,7 +6,7 @@ import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { pieceOf } from "../../copy/convert-fetched-batches.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
-import type { Pace } from "../concurrency-and-throttling.js";
+import type { Throttle } from "../throttle.js";
 import type { Batch } from "../data-file.js";
 import type { Store } from "../store/store.js";
 import { committedBatches } from "./committed-batches.js";
@@ -18,7 +18,7 @@ const APPEND_BYTES = 4 * 1024 * 1024;
 
 export interface LogJob {
   readonly store: Store;
-  readonly pace: Pace;
+  readonly pace: Throttle;
   /** The topic's id in the backup. */
   readonly topicId: Uuid;
   /** A standby restore stops before an open transaction, and deletes records below the backup's log start offset. */
@@ -27,7 +27,7 @@ export interface LogJob {
 
 /** @returns the number of appended records, and the log end offset */
 export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, target: TargetLog, cut: PlannedCut) {
-  const { side, place, key } = target;
+  const { side, partitionRef, key } = target;
   const markFor = (epoch: number) => (cut.untilMs === Infinity ? markOfEpoch(topicId, epoch) : target.origin);
   const marks = new Set([cut.tail?.mark]);
   let sentTo = cut.tail?.end ?? 0;
@@ -40,13 +40,13 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
       `${key} has records that this restore did not write: stop its producers and any other restores`,
     );
   };
-  let at = await side.withRetries(place, locate);
+  let at = await side.withRetries(partitionRef, locate);
   /** Extends the log to offset `to`. After an error, rereads the log end offset to learn how much was appended. */
   const reach = (to: number, mark: number, append: (from: number) => Promise<unknown>) => {
     let isKnown = true;
     marks.add(mark);
     sentTo = Math.max(sentTo, to);
-    return side.withRetries(place, async () => {
+    return side.withRetries(partitionRef, async () => {
       if (!isKnown) at = await locate();
       isKnown = false;
       if (at.end < to) await append(at.end);
@@ -54,7 +54,7 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
     });
   };
   const skipTo = (to: number, epoch: number) => {
-    const marked = new TargetLog(side, place, markFor(epoch), target.lane, target.gate);
+    const marked = new TargetLog(side, partitionRef, markFor(epoch), target.connectionIndex, target.gate);
     return reach(to, marked.origin, (from) => marked.skip({ from, to }));
   };
 
@@ -62,7 +62,7 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
   let epoch = cut.log.chunks[0]?.last.epoch ?? 0;
   await skipTo(start, epoch);
   if (at.start < start && (cut.hasExpired ? isStandby : at.end === start))
-    await side.withRetries(place, () => target.raiseStart(start, pace.line.warn));
+    await side.withRetries(partitionRef, () => target.raiseStart(start, pace.line.warn));
   let [records, end] = [0, cut.end];
   for await (const { chunk, batches, open } of committedBatches(store, cut, at.end)) {
     const stop = isStandby ? open : undefined;

@@ -8,7 +8,7 @@ import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { forEachConcurrently } from "../concurrency-and-throttling.js";
+import { forEachConcurrently } from "../throttle.js";
 import {
   isInternal,
   type Manifest,
@@ -28,7 +28,7 @@ import { compareWithEarlier } from "./losses-between-backups.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./group-offsets-and-settings.js";
 import { requireSchemaConsent } from "../../common/schemas-topic-deletion-guard.js";
 import { rejectConflictingTopics, replacedSchemas } from "./conflicting-topics.js";
-import { type Continuation, Continuations } from "./resume-check.js";
+import { type Continuation, ResumeCheck } from "./resume-check.js";
 import { markOfBackup } from "./batch-origin-marks.js";
 import { checkOtherTopics } from "./default-retention-check.js";
 import { checkSchemas } from "./schema-check.js";
@@ -36,7 +36,7 @@ import { schemaNotes } from "./schema-registry-warnings.js";
 import { planStandby } from "./standby-metadata-sync.js";
 import { incrementalNotes } from "./incremental-restore-warnings.js";
 import { isEmptiedBy, leftOutBy, rejectOmissions, omissionNotes } from "./point-in-time-omissions.js";
-import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
 export interface Plan {
   readonly manifest: Manifest;
@@ -57,7 +57,7 @@ export async function planRestore(
   side: ClusterClient,
   store: Store,
   manifest: Manifest,
-  options: Placed,
+  options: LocatedRestoreOptions,
   warn: (text: string) => void,
 ): Promise<Plan> {
   const { header } = manifest;
@@ -147,7 +147,7 @@ export async function planRestore(
   const defaults = new Map([...addedSettings, ...(followed?.changedSettings ?? [])]);
   for (const { name, current, backedUp } of keptSettings.filter(({ name }) => !defaults.has(name)))
     notes.push(
-      `this cluster keeps ${name}=${current}, but the backup has ${backedUp}; to use the backup's value, run ${alterBrokers(options.places, `${name}=${backedUp}`)}`,
+      `this cluster keeps ${name}=${current}, but the backup has ${backedUp}; to use the backup's value, run ${alterBrokers(options.locationArguments, `${name}=${backedUp}`)}`,
     );
   const restoring = new Set(topics.flatMap(({ name, action }) => (action === "keep" ? [] : name)));
   const others = new Set([...names].flatMap((name) => (name === null || restoring.has(name) ? [] : name)));
@@ -176,7 +176,7 @@ async function planTopics(
 ): Promise<readonly TopicPlan[]> {
   const { manifest, untilMs, options } = given;
   const logs = groupBy(manifest.logs, (log) => log.topic);
-  const continuations = new Continuations(store, manifest.header);
+  const continuations = new ResumeCheck(store, manifest.header);
   const plans: TopicPlan[] = [];
   const present = given.chosen.map(({ name }) => options.as ?? name).filter((name) => given.there.has(name));
   const tiered = await tieredAmong(side, untilMs === Infinity && options.standby !== true ? present : []);
@@ -188,11 +188,16 @@ async function planTopics(
     const mayKeep = tiered.has(name) && existing !== stored.id;
     const all: (Cut & Pick<PlannedCut, "leftOut">)[] = [];
     const found: Continuation[] = [];
-    await forEachConcurrently(logs.get(stored.name) ?? [], async (log, lane) => {
+    await forEachConcurrently(logs.get(stored.name) ?? [], async (log, workerIndex) => {
       const cut = await cutOf(store, log, untilMs);
       all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
       if (existing === null || log.partition >= count) return;
-      const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
+      const target = new TargetLog(
+        side,
+        { topic: name, partition: log.partition, topicId: existing },
+        origin,
+        workerIndex,
+      );
       const continuation = await continuations.of(target, stored, cut);
       found[log.partition] = mayKeep ? await compareTiered(store, target, cut, continuation) : continuation;
     });

@@ -12,7 +12,7 @@ import { loadChunk } from "../data-file.js";
 import { CorruptBackupError, isCompacted } from "../manifest.js";
 import { type Store, StoreError } from "../store/store.js";
 import { beside, restoreAgain } from "./suggested-commands.js";
-import type { LeftOut, Placed, TopicPlan } from "./types.js";
+import type { LeftOut, LocatedRestoreOptions, TopicPlan } from "./types.js";
 import { committedBatches, type Cut, mayLackKeys } from "./committed-batches.js";
 
 /** Clock skew and batching in producers reorder timestamps by less than this. */
@@ -54,7 +54,7 @@ export async function isEmptiedBy(store: Store, cuts: readonly Cut[]): Promise<b
 export const isThinned = ({ stored, cuts }: TopicPlan): boolean => isCompacted(stored) && cuts.some(mayLackKeys);
 
 interface Context {
-  readonly options: Placed;
+  readonly options: LocatedRestoreOptions;
   readonly backup: string;
   /** The topics of the cluster. */
   readonly there: ReadonlySet<string | null>;

@@ -8,9 +8,13 @@ import { markOf } from "./batch-origin-marks.js";
 const FETCH_BYTES = 1024 * 1024;
 
 /** Fetches at least one batch, starting with the batch that contains or follows `offset`. The caller retries. */
-async function batchesAt({ side, place, key, lane }: TargetLog, offset: number, maxBytes: number) {
-  const fetched = await side.atLeader(place, (leader) => fetchStored(leader, place, { offset, maxBytes }), lane);
-  const error = fetchError(side, place, fetched);
+async function batchesAt({ side, partitionRef, key, connectionIndex }: TargetLog, offset: number, maxBytes: number) {
+  const fetched = await side.atLeader(
+    partitionRef,
+    (leader) => fetchStored(leader, partitionRef, { offset, maxBytes }),
+    connectionIndex,
+  );
+  const error = fetchError(side, partitionRef, fetched);
   if (error !== null) throw error;
   const [first, ...others] = batchesIn(fetched.records ?? new Uint8Array(0));
   if (first === undefined) throw new Retriable(`${key} does not serve offset ${offset} yet`);
@@ -19,7 +23,7 @@ async function batchesAt({ side, place, key, lane }: TargetLog, offset: number, 
 
 /** The batch that contains or follows `offset`. */
 export async function batchAt(target: TargetLog, offset: number): Promise<Batch> {
-  return (await target.side.withRetries(target.place, () => batchesAt(target, offset, 1)))[0];
+  return (await target.side.withRetries(target.partitionRef, () => batchesAt(target, offset, 1)))[0];
 }
 
 /** A log's offset range, and its last batch's origin mark: null if the log is empty or a producer wrote the batch. */
@@ -38,7 +42,7 @@ export async function tailOf(target: TargetLog): Promise<Tail> {
 /** The batches with records in the offsets [from, to), without those that retention deletes meanwhile. */
 export async function* recordBatches(target: TargetLog, from: number, to: number): AsyncGenerator<Batch> {
   for (let at = from; at < to;) {
-    const batches = await target.side.withRetries(target.place, async () => {
+    const batches = await target.side.withRetries(target.partitionRef, async () => {
       at = Math.max(at, (await target.append(null)).start);
       return at < to ? batchesAt(target, at, FETCH_BYTES) : [];
     });

@@ -10,7 +10,7 @@
 import { settingsChangedByOthers } from "../../copy/settings-changed-by-others.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { initCodecs } from "../../../protocol/records/compression-codecs.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { isDenied, UserError, Retriable } from "../../../client/cluster/errors.js";
 import { RESTORE_MARKER } from "../../cluster/detect-unfinished-restore.js";
 import { UNDER_PRESSURE } from "../../cluster/fetch-broker-configs.js";
@@ -19,13 +19,13 @@ import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluste
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/prepare-target-topics.js";
 import { timeText } from "../../../platform/format/times.js";
-import { forEachConcurrently, type Line, Pace } from "../concurrency-and-throttling.js";
+import { forEachConcurrently, type Line, Throttle } from "../throttle.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
 import { within } from "../consistent-offset-snapshot.js";
 import type { Store } from "../store/store.js";
 import { aimAt, alterTopic, storeWords } from "./suggested-commands.js";
-import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
+import type { LocatedRestoreOptions, PlannedCut, RestoreOptions } from "./types.js";
 import { chooseFrom, deniedPartNotes, requireCluster } from "./choose-backup.js";
 import { chunksToRead } from "./committed-batches.js";
 import { type Compared, differences, extentOf } from "./verify-offsets.js";
@@ -41,7 +41,7 @@ import {
 } from "./conflicting-topics.js";
 import { restoreLog } from "./log-restore.js";
 import { type Plan, planRestore } from "./plan-restore.js";
-import { Progress, throwIfStopped, untilStopped } from "./topic-progress-tracker.js";
+import { RestoreProgress, throwIfStopped, untilStopped } from "./restore-progress.js";
 import { restoreResult, stateText } from "./format-restore-summary.js";
 import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
 import { isGrowing, newTopic, planTopicSpecs, type TopicSpec } from "./topic-specs.js";
@@ -50,17 +50,17 @@ import { addPartitions, configure, createTopic, deleteTopic } from "./topic-admi
 interface Job {
   readonly side: ClusterClient;
   readonly store: Store;
-  readonly pace: Pace;
-  readonly options: Placed;
+  readonly pace: Throttle;
+  readonly options: LocatedRestoreOptions;
 }
 
 export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
   const { clock } = client.reach;
-  const options = { places: { store: storeWords(store), cluster: [] }, ...given };
+  const options = { locationArguments: { store: storeWords(store), cluster: [] }, ...given };
   const job = {
     side: new ClusterClient(client, { requestMs: LEADER_REQUEST_MS }),
     store,
-    pace: new Pace(clock, line, given.throttle),
+    pace: new Throttle(clock, line, given.throttle),
     options,
   };
   try {
@@ -70,7 +70,7 @@ export async function restore(client: KafkaClient, store: Store, given: RestoreO
     const { plan, deleted } = checked;
     if (options.dryRun === true) return restoreResult(plan, null, { ...checked, options, spentMs: job.pace.spentMs });
 
-    const progress = new Progress(plan, options);
+    const progress = new RestoreProgress(plan, options);
     const done = await untilStopped(carryOut(job, checked, progress), clock, options).catch((error: unknown) => {
       line.warn(progress.leftBehind());
       throw error;
@@ -117,7 +117,7 @@ async function checkTopics({ side, pace, options }: Job, plan: Plan) {
   return { topics, notes: [...plan.notes, ...notes, ...diskSpaceNotes] };
 }
 
-async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>, progress: Progress) {
+async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>, progress: RestoreProgress) {
   const { side, pace, options } = job;
   const { plan } = checked;
   const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
@@ -187,13 +187,17 @@ async function removeMarker({ side, options }: Job, topic: TopicSpec): Promise<r
     if (!isDenied(error)) throw error;
     const change = value === null ? ["--remove-config", name] : ["--config", `${name}=${value}`];
     return [
-      `the restored ACLs do not allow this user to reset ${name} of ${topic.name}, so the cluster still reports an unfinished restore: run ${alterTopic(options.places, topic.name, ...change)} as an administrator`,
+      `the restored ACLs do not allow this user to reset ${name} of ${topic.name}, so the cluster still reports an unfinished restore: run ${alterTopic(options.locationArguments, topic.name, ...change)} as an administrator`,
     ];
   }
 }
 
 /** Replaced topics are deleted last, so that no records are lost if a request for another topic is rejected. */
-async function prepareTopics(side: ClusterClient, topics: readonly TopicSpec[], progress: Progress): Promise<void> {
+async function prepareTopics(
+  side: ClusterClient,
+  topics: readonly TopicSpec[],
+  progress: RestoreProgress,
+): Promise<void> {
   const replaced = replacedIn(topics);
   const others = topics.filter(({ action }) => action !== "replace");
   await forEachConcurrently(others, async (topic) => {
@@ -232,8 +236,8 @@ interface Work {
   readonly topicId: Uuid;
 }
 
-const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: DiskSpaceGate) =>
-  new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
+const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, workerIndex: number, gate?: DiskSpaceGate) =>
+  new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, workerIndex, gate);
 
 /** End offsets by `partitionKey`. */
 type Ends = ReadonlyMap<string, { readonly offset: number }>;
@@ -243,13 +247,13 @@ async function appendRecords({ side, store, pace, options }: Job, work: readonly
   const gate = new DiskSpaceGate(
     side,
     { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) },
-    aimAt(options.places),
+    aimAt(options.locationArguments),
   );
   const total = sum(work, ({ cut }) => sum(chunksToRead(cut), (one) => one.bytes));
   const records = new Map<string, number>();
   const ends = new Map<string, { readonly offset: number }>();
-  const appending = forEachConcurrently(work, async (one, lane) => {
-    const target = targetOf(side, one, lane, gate);
+  const appending = forEachConcurrently(work, async (one, workerIndex) => {
+    const target = targetOf(side, one, workerIndex, gate);
     const logJob = { store, pace, topicId: one.topic.stored.id, isStandby: options.standby === true };
     const { from, end } = one.cut;
     const isComplete = one.topic.action === "keep" && from >= end && (one.cut.tail?.end ?? 0) === from;
@@ -267,9 +271,9 @@ async function compare(
   { pressed, ends }: { readonly pressed: readonly TopicSpec[]; readonly ends: Ends },
 ) {
   const compared: Compared[] = [];
-  await forEachConcurrently([...work.entries()], async ([i, one], lane) => {
+  await forEachConcurrently([...work.entries()], async ([i, one], workerIndex) => {
     const { topic, cut } = one;
-    const target = targetOf(side, one, lane);
+    const target = targetOf(side, one, workerIndex);
     const isOverLimit = topic.settings.tooShort.length > 0 || pressed.includes(topic);
     const isKept = topic.action === "keep";
     compared[i] = {

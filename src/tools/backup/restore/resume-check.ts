@@ -22,7 +22,7 @@ export type Continuation =
   | { readonly do: "keep"; readonly tail: Tail; readonly isVerified: boolean; readonly displaced: number }
   | { readonly do: "refuse"; readonly tail: Tail; readonly why: string };
 
-export class Continuations {
+export class ResumeCheck {
   #headers: Promise<readonly Header[]> | undefined;
   readonly #manifests = new Map<string, Promise<Manifest | null>>();
 
@@ -33,7 +33,7 @@ export class Continuations {
 
   async of(target: TargetLog, topic: StoredTopic, cut: Cut): Promise<Continuation> {
     const { log, end } = cut;
-    const tail = await target.side.withRetries(target.place, () => tailOf(target));
+    const tail = await target.side.withRetries(target.partitionRef, () => tailOf(target));
     const reject = (why: string): Continuation => ({ do: "refuse", tail, why });
     if (tail.start === tail.end)
       return tail.end <= Math.min(log.start, end)

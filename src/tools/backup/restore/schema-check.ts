@@ -5,18 +5,18 @@ import { counted } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { eachRecord } from "../../../protocol/records/record-reader.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
-import { SchemaSummary } from "../../copy/summarize-schemas-topic.js";
+import { SchemaSummary } from "../../copy/schema-summary.js";
 import { summarizeSchemas } from "../../copy/check-schema-ids.js";
 import { encodeAgain } from "../../schemas/schema-id-warnings.js";
 import { CorruptBackupError, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { restoreAgain } from "./suggested-commands.js";
 import { committedBatches, type Cut } from "./committed-batches.js";
-import type { Placed, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, TopicPlan } from "./types.js";
 
 interface Context {
   readonly manifest: Manifest;
-  readonly options: Placed;
+  readonly options: LocatedRestoreOptions;
   readonly there: ReadonlySet<string | null>;
   readonly warn: (text: string) => void;
 }
@@ -31,8 +31,8 @@ export async function checkSchemas(
   const restored = topics.find(({ name }) => name === SCHEMAS_TOPIC);
   if (restored !== undefined) {
     // Skip the scan when resuming, because a standby resumes often and should read only new data.
-    const survey = await surveyOfBackup(store, restored.action === "resume" ? [] : restored.cuts, warn);
-    return survey.unserved().map((text) => `Kontiki's registry cannot serve all of ${SCHEMAS_TOPIC}: it has ${text}`);
+    const summary = await summarizeBackup(store, restored.action === "resume" ? [] : restored.cuts, warn);
+    return summary.unserved().map((text) => `Kontiki's registry cannot serve all of ${SCHEMAS_TOPIC}: it has ${text}`);
   }
   const stored = manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
   const isOther = stored !== undefined && there.has(SCHEMAS_TOPIC) && stored.id !== side.topicId(SCHEMAS_TOPIC);
@@ -40,7 +40,7 @@ export async function checkSchemas(
 
   const logs = manifest.logs.filter(({ topic }) => topic === SCHEMAS_TOPIC);
   const cuts = logs.map((log) => ({ log, untilMs: Infinity, end: log.end }));
-  const [theirs, own] = [await surveyOfBackup(store, cuts, warn), await summarizeSchemas(side, warn)];
+  const [theirs, own] = [await summarizeBackup(store, cuts, warn), await summarizeSchemas(side, warn)];
   const conflicts = theirs.conflicts(own, new Set(topics.map((topic) => topic.stored.name)));
   if (conflicts.length === 0) return [];
   const lines = [
@@ -52,16 +52,16 @@ export async function checkSchemas(
   throw new UserError(lines.join("\n  "));
 }
 
-async function surveyOfBackup(store: Store, cuts: readonly Cut[], warn: Context["warn"]): Promise<SchemaSummary> {
-  const survey = new SchemaSummary();
+async function summarizeBackup(store: Store, cuts: readonly Cut[], warn: Context["warn"]): Promise<SchemaSummary> {
+  const summary = new SchemaSummary();
   try {
     for (const cut of cuts)
       for await (const { batches } of committedBatches(store, cut, cut.log.start))
-        for (const { bytes } of batches) for (const { key, value } of eachRecord(bytes)) survey.add(key, value);
+        for (const { bytes } of batches) for (const { key, value } of eachRecord(bytes)) summary.add(key, value);
   } catch (error) {
     // A corrupt file must not prevent the restore of other topics.
     if (!(error instanceof CorruptBackupError)) throw error;
     warn(`not all schemas of the backup are checked: ${error.message}`);
   }
-  return survey;
+  return summary;
 }

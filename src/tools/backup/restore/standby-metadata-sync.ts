@@ -11,7 +11,7 @@ import { hasFailed, type Result } from "../../../client/admin/results.js";
 import { alterUserScramCredentials, importCredentials } from "../../../client/admin/users.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { Retriable } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { errorOf, permissionOn } from "../../../client/cluster/error-responses.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { readCatalog, readClusterLine } from "../catalog.js";

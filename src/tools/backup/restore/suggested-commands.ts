@@ -7,7 +7,7 @@ import { quoted } from "../../../platform/format/shell-quoting.js";
 import { timeText } from "../../../platform/format/times.js";
 import type { Store } from "../store/store.js";
 import type { CommandFormatter } from "../../../client/cluster/connection-error-messages.js";
-import type { Placed, Places, RestoreOptions } from "./types.js";
+import type { LocatedRestoreOptions, LocationArguments, RestoreOptions } from "./types.js";
 
 /** @returns the flag and its value, or an empty list if there is no value */
 export const optionWords = (flag: string, value: string | number | undefined): readonly string[] =>
@@ -20,10 +20,10 @@ export const storeWords = (store: Pick<Store, "location" | "optionWords">): read
 ];
 
 /** The user's own command with these changes, in double quotes. It never has --yes. */
-export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): string {
+export function restoreAgain(given: LocatedRestoreOptions, changes: Partial<RestoreOptions>): string {
   const options = { ...given, ...changes };
   const words = [
-    ...given.places.store,
+    ...given.locationArguments.store,
     ...optionWords("--cluster", options.cluster),
     ...optionWords("--backup", options.backup),
     ...(options.topics ?? []).flatMap((name) => optionWords("--topic", name)),
@@ -40,7 +40,7 @@ export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): s
     ...(options.replace === true && options.deleteSchemas === true ? ["--delete-schemas"] : []),
     ...(options.acceptSchemaConflicts === true ? ["--accept-schema-conflicts"] : []),
     ...(options.dryRun === true ? ["--dry-run"] : []),
-    ...given.places.cluster,
+    ...given.locationArguments.cluster,
   ];
   return `"kontiki restore ${words.join(" ")}"`;
 }
@@ -53,13 +53,13 @@ export function beside(topic: string, taken: ReadonlySet<string | null>): Partia
   return { topics: [topic], as: nameOf(n), with: undefined, replace: false, standby: false };
 }
 
-export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>
+export const alterTopic = ({ cluster }: LocationArguments, topic: string, ...options: readonly string[]): string =>
   `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
 
-export const alterBrokers = ({ cluster }: Places, setting: string): string =>
+export const alterBrokers = ({ cluster }: LocationArguments, setting: string): string =>
   `"${["kontiki brokers alter", ...optionWords("--config", setting), ...cluster].join(" ")}"`;
 
 export const aimAt =
-  ({ cluster }: Places): CommandFormatter =>
+  ({ cluster }: LocationArguments): CommandFormatter =>
   (command) =>
     [command, ...cluster].join(" ");

@@ -6,7 +6,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { enablesTiering } from "../../copy/target-topic-settings.js";
 import { topicSettings } from "../read-cluster-metadata.js";
 import { alterTopic, restoreAgain } from "./suggested-commands.js";
-import type { Placed, TopicPlan } from "./types.js";
+import type { LocatedRestoreOptions, TopicPlan } from "./types.js";
 import type { Plan } from "./plan-restore.js";
 import { KEPT_SETTINGS, settingsOf, type TopicSettings } from "./restored-topic-settings.js";
 import { addPartitions, canTier, checkTopic, defaultsOf } from "./topic-admin-requests.js";
@@ -25,7 +25,7 @@ const isNew = ({ action }: TopicPlan) => action === "create" || action === "repl
 /** Whether the backup has more partitions than the existing topic. */
 export const isGrowing = (topic: TopicPlan): boolean => !isNew(topic) && topic.cuts.some(({ tail }) => tail === null);
 
-export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: Placed) {
+export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: LocatedRestoreOptions) {
   const notes: string[] = [];
   const [first] = plan.topics;
   if (first === undefined) return { topics: [], notes };
@@ -65,7 +65,7 @@ export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: P
       notes.push(
         target.sameRetention
           ? `${name} has ${why}, and its ${key}=${was} will delete some of the restored records`
-          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; run ${alterTopic(options.places, name, "--config", `${key}=${was}`)} to revert the setting`,
+          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; run ${alterTopic(options.locationArguments, name, "--config", `${key}=${was}`)} to revert the setting`,
       );
   }
   return { topics: shaped, notes };

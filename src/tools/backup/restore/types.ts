@@ -8,12 +8,12 @@ import type { StoredTopic } from "../manifest.js";
 import type { WantedParts } from "../include-exclude-options.js";
 
 /** The command-line arguments that identify the store and the cluster. */
-export interface Places {
+export interface LocationArguments {
   readonly store: readonly string[];
   readonly cluster: readonly string[];
 }
 
-export type Placed = RestoreOptions & { readonly places: Places };
+export type LocatedRestoreOptions = RestoreOptions & { readonly locationArguments: LocationArguments };
 
 export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly backup?: string | undefined;
@@ -28,7 +28,7 @@ export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly dryRun?: boolean | undefined;
   /** False starts the restore even if the data files exceed the free disk space. */
   readonly sizeCheck?: boolean | undefined;
-  readonly places?: Places;
+  readonly locationArguments?: LocationArguments;
   /** Asks for confirmation before --replace deletes anything. */
   readonly ask?: Ask;
   readonly isStopped?: () => boolean;

@@ -17,7 +17,7 @@ export interface Compared {
 
 export function extentOf(target: TargetLog): Promise<Extent | null> {
   return target.side
-    .withRetries(target.place, () => target.append(null))
+    .withRetries(target.partitionRef, () => target.append(null))
     .catch((error: unknown) => {
       if (error instanceof TopicGone) return null;
       throw error;

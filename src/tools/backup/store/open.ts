@@ -2,7 +2,7 @@
 import { directoryOf, isBucketUrl, isDirectoryName } from "../../../platform/host/object-store/location.js";
 import { environment } from "../../../platform/host/process/args-env-stdio.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { DirectoryStore } from "./local-directory-store.js";
+import { DirectoryStore } from "./directory-store.js";
 import type { StoreOptions } from "../../../platform/host/object-store/s3/options.js";
 import type { Store } from "./store.js";
 

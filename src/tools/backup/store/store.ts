@@ -1,7 +1,7 @@
 /**
  * The interface of a backup store: objects with keys, in a directory or an S3 bucket.
  *
- *   openStore (open.ts) ──▶ local-directory-store.ts ──▶ platform/host/disk/owner-only-directory.ts
+ *   openStore (open.ts) ──▶ directory-store.ts ──▶ platform/host/disk/private-directory.ts
  *                      └──▶ s3/bucket-store.ts ──▶ platform/host/object-store/s3/client.ts
  *
  * A key consists of names joined by `/`, none of which is empty, `.` or `..`. No key may be the parent directory of

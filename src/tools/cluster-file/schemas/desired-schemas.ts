@@ -2,7 +2,7 @@
  * Types for the desired registry state, as declared in a cluster file or passed to `kontiki schemas`.
  *
  *   parse-schemas-section.ts ─▶ SchemaEntry ─▶ load-schema-files.ts, imports.ts ─▶ WantedSubject
- *     ─▶ plan-registrations.ts ─▶ SubjectPlan ─▶ register.ts
+ *     ─▶ plan-registrations.ts ─▶ SubjectPlan ─▶ schema-registrar.ts
  */
 import type { Level } from "../../../protocol/schemas/compatibility-levels.js";
 import type { SchemaType } from "../../../protocol/schemas/schema-format-interface.js";

@@ -1,6 +1,6 @@
 /** Extracts the imports from a schema's text without fully parsing the schema. */
 import { SchemaError, type SchemaType } from "../../../protocol/schemas/schema-format-interface.js";
-import { isJsonArray, isJsonObject, type Json, parseJson, printJson } from "../../../protocol/schemas/lossless-json.js";
+import { isJsonArray, isJsonObject, type Json, parseJson, printJson } from "../../../protocol/schemas/parse-json.js";
 
 const AVRO_PRIMITIVES = /^(null|boolean|int|long|float|double|bytes|string)$/;
 const AVRO_NAMED = /^(record|error|enum|fixed)$/;

@@ -126,9 +126,9 @@ class Planner {
     const source = await this.#sourceOf(added);
     await this.#requireValid(subject, added, source, plan.latest);
     const compared = comparedVersions(level, versions);
-    const verdict = schema && compared.length > 0 && !levelChange ? await registry.check(subject, schema) : null;
-    const breaks = verdict?.isCompatible === true ? [] : await this.#breaks(subject, level, source, compared);
-    const reported = verdict?.isCompatible === false && breaks.length === 0 ? [reportedBreak(verdict.messages)] : [];
+    const result = schema && compared.length > 0 && !levelChange ? await registry.check(subject, schema) : null;
+    const breaks = result?.isCompatible === true ? [] : await this.#breaks(subject, level, source, compared);
+    const reported = result?.isCompatible === false && breaks.length === 0 ? [reportedBreak(result.messages)] : [];
     return { plan: { ...plan, added, breaks: [...breaks, ...reported] }, source };
   }
 

@@ -39,13 +39,13 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const gone = new Set(removed);
   const [was, is] = [indexOf(before), indexOf([...before.filter((rule) => !gone.has(rule)), ...added])];
   // Host-specific ACLs are ignored, because the console rejects users to whom they apply.
-  const judge = (index: AclIndex, operation: Operation, type: ResourceType = "cluster", name = CLUSTER) =>
-    index.judge({ principals: [principal], host: ANY }, operation, type, name);
-  const isSuper = settings?.superUsers.has(principal) ?? judge(was, "alter") === "denied";
-  const allowsUnruled = settings?.allowsUnruled ?? judge(was, "alter") === "unruled";
+  const evaluate = (index: AclIndex, operation: Operation, type: ResourceType = "cluster", name = CLUSTER) =>
+    index.evaluate({ principals: [principal], host: ANY }, operation, type, name);
+  const isSuper = settings?.superUsers.has(principal) ?? evaluate(was, "alter") === "denied";
+  const allowsUnruled = settings?.allowsUnruled ?? evaluate(was, "alter") === "unruled";
   const allows = (index: AclIndex, operation: Operation) => {
-    const verdict = judge(index, operation);
-    return verdict === "unruled" ? allowsUnruled : verdict === "allowed";
+    const decision = evaluate(index, operation);
+    return decision === "unruled" ? allowsUnruled : decision === "allowed";
   };
   const lost = isSuper ? [] : CLUSTER_RIGHTS.filter(([operation]) => allows(was, operation) && !allows(is, operation));
   // The console server's login.ts rejects users with such host-specific ACLs.
@@ -56,7 +56,9 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const unless = settings === null ? ", unless you are a super user" : "";
   const unruled = (index: AclIndex, rules: readonly Acl[]) => {
     // The cast is safe, because the index accepts any resource type.
-    const open = rules.filter(({ type, name }) => judge(index, "describe", type as ResourceType, name) === "unruled");
+    const open = rules.filter(
+      ({ type, name }) => evaluate(index, "describe", type as ResourceType, name) === "unruled",
+    );
     return settings?.allowsUnruled === true ? [...new Set(open.map(resourceWords))] : [];
   };
   const notes = [

@@ -9,7 +9,7 @@ import { readSuperUsers } from "../../../protocol/security/principal.js";
 import { plainAddress } from "../../../protocol/security/quotas/normalize-ip-address.js";
 import { describeAcls } from "../../../client/admin/acls.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { addAcls, byLine, deleteAcls, orderOf, resourceWords, rulesThatMatch } from "../../access/acls.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../access/acl-options.js";
 import { readBrokerSettings } from "../../cluster/broker-config-command.js";

@@ -9,7 +9,7 @@ import type {
 import type { Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { HIDDEN, scrubbed } from "../../bundle/redact-secrets.js";
 import { alterBrokers, type BrokerChange, planBrokerChange } from "../../cluster/broker-alter.js";
 import { readBrokerSettings, sourceText } from "../../cluster/broker-config-command.js";

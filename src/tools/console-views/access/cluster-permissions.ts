@@ -5,7 +5,7 @@
 import { addressText } from "../../../platform/world/host-port-format.js";
 import type { Restricted } from "../../../protocol/reports/users-acls-quotas.js";
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { aimedAt } from "../../common/suggested-commands.js";
 import { denial } from "../form-parsing-helpers.js";

@@ -4,7 +4,7 @@ import type { Applied, Preview } from "../../../protocol/reports/console-change-
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import type { Quota, QuotaEntity } from "../../../client/admin/quotas.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { NONE, QUOTA_NAMES, type QuotaName, QUOTAS, quotaValues } from "../../access/quota-kinds.js";
 import { alterQuotas, deleteQuotas, ENTITY_TYPES, entityText, quotaOf, quotasOf } from "../../access/quotas.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";

@@ -7,7 +7,7 @@ import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { ITERATIONS } from "../../../protocol/security/scram.js";
 import { describeUserScramCredentials } from "../../../client/admin/users.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { checkedPassword } from "../../access/validate-password.js";
 import { ADMIN_REMAINS, deleteUser, isConfiguredAdmin, passwordMechanisms, setPassword } from "../../access/users.js";
 import { oneOf } from "../../common/parse-option-values.js";

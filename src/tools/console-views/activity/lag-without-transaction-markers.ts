@@ -1,7 +1,7 @@
 /** Computes lag without transaction markers, using a view's existing connections. */
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { type Lagging, lagWithoutMarkers, mayBeMarkers } from "../../groups/lag-without-transaction-markers.js";
-import { COSTS, type ViewPoll } from "./per-poll-broker-connections.js";
+import { COSTS, type ViewPoll } from "./view-poll.js";
 
 export async function lagsInView(visit: ViewPoll, lags: readonly Lagging[]) {
   const { clients } = await visit.connections;

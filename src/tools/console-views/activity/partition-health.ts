@@ -14,9 +14,9 @@ import { disksOf } from "../../cluster/disk-usage.js";
 import { byReason, healthOf } from "../../cluster/unhealthy-partition-causes.js";
 import { type Layout, readLayout, type TopicLayout } from "../../cluster/partition-layout.js";
 import { readReplication, type Replication } from "../../cluster/replication-status.js";
-import type { Loaded } from "./load-cost-cache.js";
+import type { Loaded } from "./cost-cache.js";
 import type { Census, KnownLayout } from "./view-cache.js";
-import { responseWithin, type BrokerActivities, COSTS, type ViewPoll } from "./per-poll-broker-connections.js";
+import { responseWithin, type BrokerActivities, COSTS, type ViewPoll } from "./view-poll.js";
 
 /** Brokers respond to DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;

@@ -1,7 +1,7 @@
 /** The state of tiered storage for the console's views. */
 import { describeTier } from "../../../client/admin/describe-tier.js";
 import { readTiers, type Tiers } from "../../cluster/tier-status.js";
-import { COSTS, type ViewPoll } from "./per-poll-broker-connections.js";
+import { COSTS, type ViewPoll } from "./view-poll.js";
 
 /** @param topics null for the totals of all topics */
 export async function loadTiers(visit: ViewPoll, topics: readonly string[] | null): Promise<Tiers | null> {

@@ -2,7 +2,7 @@
 import { type Span, SPANS, spanStartMs } from "../../../platform/base/counter-history.js";
 import { named } from "../../../platform/format/lists.js";
 import type { Flows, Traffic } from "../../../protocol/reports/common-view-types.js";
-import type { BrokerActivities, ViewPoll } from "./per-poll-broker-connections.js";
+import type { BrokerActivities, ViewPoll } from "./view-poll.js";
 
 export const flows = <T>(of: (flow: keyof Flows<T>) => T): Flows<T> => ({
   bytesIn: of("bytesIn"),

@@ -6,8 +6,8 @@ import type { Trouble } from "../../../protocol/reports/cluster-overview-types.j
 import type { PartitionHealth } from "../../../protocol/reports/topic-view-types.js";
 import type { Assessment, DiskFindings, SettingFindings } from "../../cluster/diagnosis.js";
 import type { Layout } from "../../cluster/partition-layout.js";
-import { LagSamples } from "../group-lag-history.js";
-import { CostCache } from "./load-cost-cache.js";
+import { LagSamples } from "../lag-samples.js";
+import { CostCache } from "./cost-cache.js";
 import type { TopicView } from "../../../protocol/reports/topic-view-types.js";
 
 /** The health of all partitions. */

@@ -5,10 +5,10 @@ import { quoted } from "../../../platform/format/shell-quoting.js";
 import type { AddSchema, Applied, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { describeTopic } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
 import { breakProblems, planSchemas } from "../../cluster-file/schemas/plan-registrations.js";
-import { Registrar } from "../../cluster-file/schemas/register.js";
+import { SchemaRegistrar } from "../../cluster-file/schemas/schema-registrar.js";
 import { TYPE_NAMES, type WantedSubject } from "../../cluster-file/schemas/desired-schemas.js";
 import { schemaReference } from "../../common/parse-schema-subjects.js";
 import { similarSubject } from "../../schemas/subjects.js";
@@ -62,7 +62,7 @@ export function applyAddSchema(client: KafkaClient, form: AddSchema, previewed: 
     const plan = await planOf(registry, wantedOf(form));
     const { subject } = plan.wanted;
     checkPreviewed(plan, previewed, `subject ${subject} has`);
-    const added = await new Registrar(registry).register(plan);
+    const added = await new SchemaRegistrar(registry).register(plan);
     return { summary: `Version ${added?.version} of ${subject} was added, with id ${added?.id}.` };
   });
 }

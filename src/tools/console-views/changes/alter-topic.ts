@@ -9,7 +9,7 @@ import type {
 } from "../../../protocol/reports/console-change-forms.js";
 import { describeConfigs } from "../../../client/admin/configs.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { alterAfterAsking } from "../../apply/confirm-topic-change.js";
 import { type AlterOptions, alterTopic } from "../../cluster/topics.js";
 import { INT32_MAX, wholeNumber } from "../../common/parse-option-values.js";

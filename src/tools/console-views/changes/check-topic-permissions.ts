@@ -2,7 +2,7 @@
 import type { Operation } from "../../../protocol/security/acl/operation-and-resource-codes.js";
 import type { TopicDescription } from "../../../client/admin/topics.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { existingTopic } from "../../cluster/topics.js";
 import { denial } from "../form-parsing-helpers.js";

@@ -5,7 +5,7 @@ import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/co
 import { hasFailed } from "../../../client/admin/results.js";
 import { createTopics } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createTopic } from "../../cluster/topics.js";
 import { INT16_MAX, INT32_MAX, wholeNumber } from "../../common/parse-option-values.js";

@@ -5,7 +5,7 @@ import { describeGroupRights } from "../../../client/admin/groups.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import { withCoordinator } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { byPartition, partitionOf } from "../../../client/cluster/topic-partition.js";
 import { lookUpGroup } from "../../groups/read-group-state.js";

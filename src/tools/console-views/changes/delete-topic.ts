@@ -4,7 +4,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { Applied, DeleteTopic, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { deleteTopics } from "../../../client/admin/topics.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { deleteAfterAsking } from "../../apply/confirm-topic-change.js";
 import { accepted } from "../../cluster/topics.js";
 import { lossText, type TopicLoss } from "../../common/topic-deletion-record-counts.js";

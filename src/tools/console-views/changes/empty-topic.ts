@@ -6,7 +6,7 @@ import { counted, thousands } from "../../../platform/base/plurals.js";
 import { numberRanges } from "../../../platform/format/lists.js";
 import type { Applied, EmptyTopic, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { emptyTopic, planEmptying, schemaLossOfEmptying } from "../../cluster/empty-topic.js";
 import { cutOf, offsetOrTime } from "../../cluster/empty-topic-plan.js";
 import { typed } from "../form-parsing-helpers.js";

@@ -5,7 +5,7 @@ import { within } from "../../../platform/world/promise-timeout.js";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/console-change-forms.js";
 import { readFramed, type RecordPart, type SchemaId } from "../../../protocol/schemas/schema-id-framing.js";
 import { nullOnError, UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { hasRegistry } from "../../../client/schemas/cluster-transport.js";
 import { unlessMissing } from "../../../client/schemas/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";

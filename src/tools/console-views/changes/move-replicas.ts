@@ -4,7 +4,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protocol/reports/console-change-forms.js";
 import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { accepted } from "../../cluster/topics.js";
 import { byteCount, INT16_MAX, INT32_MAX, nodeIds, wholeNumber } from "../../common/parse-option-values.js";

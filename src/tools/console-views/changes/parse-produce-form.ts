@@ -1,10 +1,10 @@
 /** Converts the console's produce form to a record's key, value and headers. */
-import type { NewRecord } from "../../../protocol/records/batch-builder.js";
+import type { NewRecord } from "../../../protocol/records/build-batch.js";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/console-change-forms.js";
 import type { ShownBytes } from "../../../protocol/reports/record-view-types.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
-import { wholeRecord } from "../record-browser.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { wholeRecord } from "../records-step.js";
 
 export type RecordParts = Required<Pick<NewRecord, "key" | "value" | "headers">>;
 

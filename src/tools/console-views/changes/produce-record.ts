@@ -5,7 +5,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import type { Applied, Preview, ProduceRecord } from "../../../protocol/reports/console-change-forms.js";
 import { partitionOfKey } from "../../../protocol/wire/partitioning-hashes.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { topicLimits, violationOf } from "../../../client/producer/topic-limit-checks.js";
 import { writeRecord } from "../../../client/producer/write-record.js";

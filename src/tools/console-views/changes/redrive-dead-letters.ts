@@ -6,7 +6,7 @@ import { counted, thousands } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import type { Applied, Preview, RedriveLetters } from "../../../protocol/reports/console-change-forms.js";
 import type { DeadLettersView } from "../../../protocol/reports/dead-letter-view-types.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { wholeNumber } from "../../common/parse-option-values.js";
 import { deadLetterTopic, withDeadLetterTopic } from "../../dead-letters/dead-letter-topic.js";
 import { waitingLetters } from "../../dead-letters/list.js";

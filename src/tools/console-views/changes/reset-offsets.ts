@@ -5,7 +5,7 @@
 import { counted, thousands } from "../../../platform/base/plurals.js";
 import type { Applied, Preview, ResetOffsets } from "../../../protocol/reports/console-change-forms.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { startAt } from "../../common/parse-option-values.js";
 import { lookUpGroup } from "../../groups/read-group-state.js";

@@ -2,7 +2,7 @@
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import { UserError, UsageError } from "../../../client/cluster/errors.js";
 
-export interface Place {
+export interface CursorPosition {
   /** A position between two records, given as the offset of the newer record. */
   readonly at: number;
   /**
@@ -16,17 +16,17 @@ export interface Cursor {
   readonly direction: Direction;
   readonly topicId: string;
   /** Indexed by partition. Null if the partition could not be read yet. */
-  readonly places: readonly (Place | null)[];
+  readonly positions: readonly (CursorPosition | null)[];
 }
 
 const RADIX = 36;
-const PLACE = /^(?:([0-9a-z]{1,10})(?:~(-?[0-9a-z]{1,13}))?)?$/;
+const POSITION_PATTERN = /^(?:([0-9a-z]{1,10})(?:~(-?[0-9a-z]{1,13}))?)?$/;
 
 /** Serializes a cursor, as in `older.ID.5k~-m3x9,0,,12`. */
-export function cursorText({ direction, topicId, places }: Cursor): string {
-  const textOf = ({ at, bound }: Place) =>
+export function cursorText({ direction, topicId, positions }: Cursor): string {
+  const textOf = ({ at, bound }: CursorPosition) =>
     at.toString(RADIX) + (Number.isFinite(bound) ? `~${bound.toString(RADIX)}` : "");
-  return `${direction}.${topicId}.${places.map((one) => (one === null ? "" : textOf(one))).join(",")}`;
+  return `${direction}.${topicId}.${positions.map((one) => (one === null ? "" : textOf(one))).join(",")}`;
 }
 
 /** @throws UsageError if the cursor is malformed, or UserError if the topic was recreated */
@@ -35,12 +35,12 @@ export function readCursor(text: string, topicId: string): Cursor {
   const [direction, id, list] = text.split(".", 3);
   if ((direction !== "older" && direction !== "newer") || list === undefined) throw wrong();
   if (id !== topicId) throw new UserError("the topic was deleted and created again: start from its newest records");
-  const places = list.split(",").map((one): Place | null => {
-    const found = PLACE.exec(one);
+  const positions = list.split(",").map((one): CursorPosition | null => {
+    const found = POSITION_PATTERN.exec(one);
     if (found === null) throw wrong();
     const [, at, bound] = found;
     if (at === undefined) return null;
     return { at: parseInt(at, RADIX), bound: bound === undefined ? -Infinity : parseInt(bound, RADIX) };
   });
-  return { direction, topicId, places };
+  return { direction, topicId, positions };
 }

@@ -5,7 +5,7 @@ import type { ShownBytes, ShownRecord } from "../../../protocol/reports/record-v
 import type { RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { textOrBase64 } from "../../records/consume.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import type { PartitionHit } from "./merge-partitions-by-timestamp.js";
+import type { PartitionHit } from "./timestamp-merge.js";
 import { fieldsOf } from "./record-fields.js";
 import { HEADERS_MAX } from "./search-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";

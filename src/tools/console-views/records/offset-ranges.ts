@@ -4,7 +4,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { timeOf } from "../../../platform/format/times.js";
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import type { StartAt } from "../../common/parse-option-values.js";
-import type { Place } from "./cursor.js";
+import type { CursorPosition } from "./cursor.js";
 import { rankOf } from "./scan-batch.js";
 import type { TopicReader } from "./topic-reader.js";
 
@@ -82,19 +82,19 @@ export async function beginnings(
 export async function withBounds(
   reader: TopicReader,
   direction: Direction,
-  places: ReadonlyMap<number, Place>,
+  positions: ReadonlyMap<number, CursorPosition>,
   extents: OffsetRanges,
-): Promise<ReadonlyMap<number, Place>> {
+): Promise<ReadonlyMap<number, CursorPosition>> {
   const isOlder = direction === "older";
-  const unknown = [...places].filter(([partition, { at, bound }]) => {
+  const unknown = [...positions].filter(([partition, { at, bound }]) => {
     const { start = 0, end = 0 } = extents.get(partition) ?? {};
     return bound === -Infinity && (isOlder ? at > start : at === start && at < end);
   });
-  if (unknown.length <= FEW_PARTITIONS) return places;
+  if (unknown.length <= FEW_PARTITIONS) return positions;
   const partitions = unknown.map(([partition]) => partition);
   const found = await reader.offsets(partitions, isOlder ? "max-timestamp" : 0, { isOptional: true });
-  const bounded = unknown.map(([partition, { at }]): [number, Place] => {
+  const bounded = unknown.map(([partition, { at }]): [number, CursorPosition] => {
     return [partition, { at, bound: rankOf(direction, found.get(partition)?.timestamp ?? -1) }];
   });
-  return new Map([...places, ...bounded]);
+  return new Map([...positions, ...bounded]);
 }

@@ -10,7 +10,7 @@ import { CodecError } from "../../../protocol/records/compression-codecs.js";
 import { eachRecord, RecordFault, recordsSection } from "../../../protocol/records/record-reader.js";
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import type { Place } from "./cursor.js";
+import type { CursorPosition } from "./cursor.js";
 import { beyond, type Hit, scanBatch, type ScanFilter } from "./scan-batch.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 
@@ -56,7 +56,7 @@ interface Batch {
 
 export class PartitionScan {
   /** The position up to which the partition has been scanned. */
-  #read: Place;
+  #read: CursorPosition;
   /** Matches that `take` has not returned yet, in reverse order. */
   #hits: Hit[] = [];
   #window: number;
@@ -65,7 +65,7 @@ export class PartitionScan {
   constructor(
     readonly step: Step,
     readonly partition: number,
-    readonly begin: Place,
+    readonly begin: CursorPosition,
     readonly stop: number,
   ) {
     this.#read = begin;
@@ -73,7 +73,7 @@ export class PartitionScan {
   }
 
   /** The position at which the next step resumes. */
-  get place(): Place {
+  get position(): CursorPosition {
     const next = this.#hits.at(-1);
     if (next === undefined) return this.#read;
     return { at: this.step.direction === "older" ? next.offset + 1 : next.offset, bound: next.rank };

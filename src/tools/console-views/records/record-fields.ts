@@ -1,7 +1,7 @@
 /** Lists the fields of a record, so that the page can change its columns without repeating a search. */
 import type { RecordCursor } from "../../../protocol/records/record-reader.js";
 import type { ShownFields } from "../../../protocol/reports/record-view-types.js";
-import { isJsonArray, isJsonObject, type Json, printJson } from "../../../protocol/schemas/lossless-json.js";
+import { isJsonArray, isJsonObject, type Json, printJson } from "../../../protocol/schemas/parse-json.js";
 import { contentOf, lastHeaders } from "../../records/where/record-filter.js";
 import type { BoundedSchemaDecoder } from "./schema-decoder.js";
 

@@ -7,7 +7,7 @@
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { RecordCursor } from "../../../protocol/records/record-reader.js";
 import type { Direction } from "../../../protocol/reports/record-view-types.js";
-import type { Place } from "./cursor.js";
+import type { CursorPosition } from "./cursor.js";
 
 export interface ScanFilter {
   (record: RecordCursor, partition: number, offset: number, timestamp: number): boolean;
@@ -24,7 +24,7 @@ export interface Hit {
   rank: number;
 }
 
-export interface BatchScan extends Place {
+export interface BatchScan extends CursorPosition {
   readonly direction: Direction;
   /** Where the scan of the partition ends. */
   readonly stop: number;
@@ -33,7 +33,7 @@ export interface BatchScan extends Place {
   readonly maxRecords: number;
 }
 
-export interface Scanned extends Place {
+export interface Scanned extends CursorPosition {
   readonly hits: readonly Hit[];
 }
 

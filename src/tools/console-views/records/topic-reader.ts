@@ -9,7 +9,7 @@ import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import { isRemote, type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/list-offsets.js";
 import { Retriable, UserError } from "../../../client/cluster/errors.js";
-import type { KafkaClient } from "../../../client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionFor } from "../../../client/cluster/error-responses.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { denial } from "../form-parsing-helpers.js";

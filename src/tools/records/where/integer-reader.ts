@@ -3,7 +3,7 @@
  * The bytes alone do not tell: "rome" is also 1919905125, and 20000001 as a long begins like schema id 1. The other
  * records of the topic are evidence, and every guess is reported.
  */
-import { JsonNumber } from "../../../protocol/schemas/lossless-json.js";
+import { JsonNumber } from "../../../protocol/schemas/parse-json.js";
 import { hasIntegerSize, integerIn, isPrintable } from "../binary-integers.js";
 import { Ambiguous, asNumber, isDate, isNumber, type Warn } from "./conversions.js";
 

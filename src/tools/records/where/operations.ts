@@ -1,7 +1,7 @@
 /** The operators and functions of filters. */
 import { isBytes } from "../../../platform/base/cross-realm-type-checks.js";
 import { parseDuration } from "../../../platform/format/durations.js";
-import { JsonNumber } from "../../../protocol/schemas/lossless-json.js";
+import { JsonNumber } from "../../../protocol/schemas/parse-json.js";
 import type { LinearRegex } from "../../../protocol/security/linear-regex.js";
 import { builtIn, Failure, type Operation } from "./cel.js";
 import {

@@ -6,7 +6,7 @@ import { asBuffer } from "../../../protocol/records/batch.js";
 import type { RecordHeader } from "../../../protocol/records/record-reader.js";
 import { addFinding, type Doubt, type FilterReport, type Finding } from "../../../protocol/reports/filter-report.js";
 import { hasReplacedBytes } from "../../../protocol/schemas/lossless-conversions.js";
-import type { Json } from "../../../protocol/schemas/lossless-json.js";
+import type { Json } from "../../../protocol/schemas/parse-json.js";
 import type { RecordPart } from "../../../protocol/schemas/schema-id-framing.js";
 import { hasIntegerSize } from "../binary-integers.js";
 import { jsonIn } from "../same-json.js";

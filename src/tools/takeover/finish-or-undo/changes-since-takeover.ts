@@ -16,7 +16,7 @@ import { SnapshotLoader } from "../../../controller/metadata/snapshot.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
 import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/store-format.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { listLog } from "../logs/kafka-directory.js";
 import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";

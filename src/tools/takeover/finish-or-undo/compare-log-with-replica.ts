@@ -9,7 +9,7 @@ import { listLog } from "../logs/kafka-directory.js";
 import { readBatches, type Reading } from "../logs/read-batches.js";
 import { filesOf } from "../logs/segment-files.js";
 import { readText } from "../state-file.js";
-import type { LogSurvey } from "../types.js";
+import type { LogInventory } from "../types.js";
 
 /** Retention or compaction may remove a segment between the listing and the read. */
 const ATTEMPTS = 3;
@@ -22,7 +22,7 @@ export interface Comparison {
 }
 
 /** @param kafka only its offsets from `start` to `end` are compared */
-export async function compareLog(reading: Reading, kafka: LogSurvey, directory: string): Promise<Comparison> {
+export async function compareLog(reading: Reading, kafka: LogInventory, directory: string): Promise<Comparison> {
   for (let attempt = 1; ; attempt++) {
     try {
       const comparison = await compareOnce(reading, kafka, directory);
@@ -33,7 +33,7 @@ export async function compareLog(reading: Reading, kafka: LogSurvey, directory: 
   }
 }
 
-async function compareOnce(reading: Reading, kafka: LogSurvey, directory: string): Promise<Comparison> {
+async function compareOnce(reading: Reading, kafka: LogInventory, directory: string): Promise<Comparison> {
   const { disk } = reading;
   const files = filesOf(directory, await listLog(disk, directory), "log");
   const start = Math.max(kafka.start, files[0]?.base ?? 0);
@@ -84,7 +84,7 @@ export async function hasOtherBatch(reading: Reading, kafkas: string, ours: stri
   return checksums.size > 1;
 }
 
-function offsetsOf({ segments, end }: LogSurvey, from: number, to: number): number {
+function offsetsOf({ segments, end }: LogInventory, from: number, to: number): number {
   if (from >= to) return 0;
   return segments.reduce(
     (sum, { base, next = end }) => sum + Math.max(0, Math.min(next, end, to) - Math.max(base, from)),

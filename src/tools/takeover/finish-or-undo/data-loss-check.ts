@@ -13,19 +13,19 @@ import type { MetadataImage } from "../../../controller/metadata/image-interface
 import { topicSetting, topicSettingValues } from "../../../controller/metadata/topic-settings.js";
 import { nodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readingOf, type Reading } from "../logs/read-batches.js";
 import { scanDirectory } from "../logs/scan-directory.js";
 import { verifyDirectory } from "../logs/verify-skipped-batches.js";
 import { lostRecords } from "../data-loss-acceptance.js";
-import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
+import { FindingsBuilder } from "../plan/findings-builder.js";
 import { lastCheckMs, overdueEnd } from "../plan/predict-retention.js";
 import { hasRecords } from "../plan/match-logs.js";
 import { derivedTopicId } from "../plan/derive-missing-topic-id.js";
 import { hasRunOn } from "../state-file.js";
-import { imageOf } from "../steps/detect-running-kontiki.js";
+import { imageOf } from "../steps/running-node-detector.js";
 import type { LogEnd } from "../plan-files.js";
-import type { LogSurvey } from "../types.js";
+import type { LogInventory } from "../types.js";
 import { compareLog, hasOtherBatch } from "./compare-log-with-replica.js";
 import { METADATA_TIMEOUT_MS, type EndingOptions, type TakenNode } from "./lock-takeover-state-file.js";
 
@@ -40,10 +40,10 @@ export async function findDataLoss(world: World, node: TakenNode, options: Endin
       );
     for (const { topic, problems } of await verifyDirectory(world, from, options.onProgress))
       for (const detail of problems) check.findings.lose({ cause: "corrupt-log", subject: topic, detail });
-    const { survey } = await scanDirectory(world, from, options.onProgress, { depth: "quick" });
-    const stoppedMs = Math.min(node.record.atMs, survey.activeMs ?? Infinity);
-    for (const [done, log] of survey.logs.entries()) {
-      options.onProgress?.({ step: `comparing ${from}`, done, all: survey.logs.length });
+    const { inventory } = await scanDirectory(world, from, options.onProgress, { depth: "quick" });
+    const stoppedMs = Math.min(node.record.atMs, inventory.activeMs ?? Infinity);
+    for (const [done, log] of inventory.logs.entries()) {
+      options.onProgress?.({ step: `comparing ${from}`, done, all: inventory.logs.length });
       if (hasRecords(log)) await check.run(log, { from, stoppedMs, hasRun });
     }
   }
@@ -74,7 +74,7 @@ class LogCheck {
     this.#ends = new Map(node.ends.map((end) => [partitionDirName(end.topic, end.partition), end]));
   }
 
-  async run(log: LogSurvey, { from, stoppedMs, hasRun }: KafkaDirectory): Promise<void> {
+  async run(log: LogInventory, { from, stoppedMs, hasRun }: KafkaDirectory): Promise<void> {
     const { record } = this.node;
     const name = partitionDirName(log.topic, log.partition);
     const stored = this.#ends.get(name);
@@ -110,7 +110,7 @@ class LogCheck {
     else this.findings.noteFor(name, (names) => `retention or DeleteRecords has since removed records of ${names}`);
   }
 
-  async #explainAbsence(log: LogSurvey, id: Uuid, wasTaken: boolean): Promise<void> {
+  async #explainAbsence(log: LogInventory, id: Uuid, wasTaken: boolean): Promise<void> {
     const { findings } = this;
     const offsets = log.end - log.start;
     const image = await this.#image();
@@ -124,7 +124,7 @@ class LogCheck {
   }
 
   /** Considers only static retention settings, because a dynamic one came from Kafka or was changed deliberately. */
-  async #overdueEnd(log: LogSurvey, stoppedMs: number): Promise<number> {
+  async #overdueEnd(log: LogInventory, stoppedMs: number): Promise<number> {
     const settings = this.options.config?.settings;
     if (settings === undefined) return log.start;
     const image = (await this.#image()) ?? ClusterImage.empty;

@@ -9,7 +9,7 @@ import { readSurvivor } from "../../../controller/raft/unsafe-recovery.js";
 import { OUR_DIRECTORY, ourDirectoryIn, type TakenOver } from "../../../node/kafka-migration-marker-file.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readKafkaOwner } from "../logs/kafka-directory.js";
 import { decideLosses } from "../data-loss-acceptance.js";
 import { writeRecord } from "../state-file.js";

@@ -9,10 +9,10 @@ import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import { readKafkaCheckpoints } from "../logs/kafka-directory.js";
 import type { LogEnd } from "../plan-files.js";
-import type { DirectorySurvey } from "../types.js";
+import type { DirectoryInventory } from "../types.js";
 
 /** The log start offsets at the takeover, by partition, for the logs that start earlier now. */
-export function lostStarts({ logs }: DirectorySurvey, ends: readonly LogEnd[]): ReadonlyMap<string, number> {
+export function lostStarts({ logs }: DirectoryInventory, ends: readonly LogEnd[]): ReadonlyMap<string, number> {
   const found = new Map(logs.map((log) => [partitionDirName(log.topic, log.partition), log]));
   const lost = new Map<string, number>();
   for (const { topic, topicId, partition, start } of ends) {
@@ -23,9 +23,10 @@ export function lostStarts({ logs }: DirectorySurvey, ends: readonly LogEnd[]): 
   return lost;
 }
 
-export async function restoreStarts(disk: Disk, survey: DirectorySurvey, ends: readonly LogEnd[]): Promise<void> {
-  const lost = lostStarts(survey, ends);
-  if (lost.size === 0) return disk.syncDirectory(survey.path); // an undo that was killed may have just renamed the file
-  const { starts } = await readKafkaCheckpoints(disk, survey.path);
-  await writeFileAtomically(disk, `${survey.path}/${LOG_STARTS}`, encodeCheckpoint(new Map([...starts, ...lost])));
+export async function restoreStarts(disk: Disk, inventory: DirectoryInventory, ends: readonly LogEnd[]): Promise<void> {
+  const lost = lostStarts(inventory, ends);
+  // an undo that was killed may have just renamed the file
+  if (lost.size === 0) return disk.syncDirectory(inventory.path);
+  const { starts } = await readKafkaCheckpoints(disk, inventory.path);
+  await writeFileAtomically(disk, `${inventory.path}/${LOG_STARTS}`, encodeCheckpoint(new Map([...starts, ...lost])));
 }

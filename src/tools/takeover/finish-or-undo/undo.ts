@@ -20,16 +20,16 @@ import { nodeId } from "../../../platform/base/branded-id-types.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
 import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
 import { scanDirectory } from "../logs/scan-directory.js";
 import { allDirectories, hasRunOn, readText, writeRecord } from "../state-file.js";
 import { resolveDirectories } from "../settings/resolve-data-directories.js";
 import { rejectTakeover } from "../steps/shared-takeover-errors.js";
-import { imageOf, Lookout } from "../steps/detect-running-kontiki.js";
+import { imageOf, RunningNodeDetector } from "../steps/running-node-detector.js";
 import type { LogEnd } from "../plan-files.js";
-import type { DirectorySurvey } from "../types.js";
+import type { DirectoryInventory } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since-takeover.js";
 import { lostStarts, restoreStarts } from "./restore-log-start-offsets.js";
 import { type Loss, lossLines } from "./rollback-loss-text.js";
@@ -67,12 +67,12 @@ export async function undoTakeover(world: World, source: Source, options: Ending
     const locks = await lockDirectories(disk, node);
     try {
       if (state !== "undoing") await checkClusterStopped(world, node.record, options);
-      const surveys = state === "undoing" ? [] : await surveyKafkas(world, node.record, options);
-      const loss = state === "undoing" ? null : await lossOf(world, node, surveys);
+      const inventories = state === "undoing" ? [] : await scanKafkaDirectories(world, node.record, options);
+      const loss = state === "undoing" ? null : await lossOf(world, node, inventories);
       const result = { folders: directories.map(({ from }) => from), loss, origin, changed: options.ask !== null };
       if (options.ask === null) return { result, emptied: [] };
       if (loss !== null) await confirm(options.ask, lossLines(loss));
-      for (const survey of surveys) await restoreStarts(disk, survey, node.ends);
+      for (const inventory of inventories) await restoreStarts(disk, inventory, node.ends);
       await removeOurs(disk, node.record);
       return { result, emptied: directories };
     } finally {
@@ -96,8 +96,8 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
       `cannot verify that the cluster is stopped, because the settings are invalid, and this node may have the only copy of some records. Correct the settings, or stop all nodes and add --accept-loss ${UNVERIFIED}. Nothing was changed`,
     );
   const voters = config?.voters.filter(({ id }) => id !== record.nodeId) ?? [];
-  const lookout = new Lookout(world, voters);
-  await lookout.look();
+  const lookout = new RunningNodeDetector(world, voters);
+  await lookout.check();
   if (lookout.found?.clusterId !== record.clusterId) return;
   // A broker that was excluded from the running cluster must undo its earlier takeover before it can join.
   const image = config?.roles.broker === true ? await imageOf(world, voters, METADATA_TIMEOUT_MS) : null;
@@ -108,15 +108,15 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   );
 }
 
-async function surveyKafkas(
+async function scanKafkaDirectories(
   world: World,
   record: TakenOver,
   options: EndingOptions,
-): Promise<readonly DirectorySurvey[]> {
-  const surveys = [];
+): Promise<readonly DirectoryInventory[]> {
+  const inventories = [];
   for (const { from } of record.folders.filter(({ wasEmpty }) => wasEmpty !== true))
-    surveys.push((await scanDirectory(world, from, options.onProgress, { depth: "quick" })).survey);
-  return surveys;
+    inventories.push((await scanDirectory(world, from, options.onProgress, { depth: "quick" })).inventory);
+  return inventories;
 }
 
 /** Acquires the locks that a running node or takeover would hold. */
@@ -138,7 +138,7 @@ async function lockDirectories(disk: Disk, { record, added }: TakenNode): Promis
 async function lossOf(
   world: World,
   { record, ends, added }: TakenNode,
-  surveys: readonly DirectorySurvey[],
+  inventories: readonly DirectoryInventory[],
 ): Promise<Loss> {
   const { disk } = world;
   const ours = [...new Set(record.folders.map(({ into }) => into))];
@@ -153,7 +153,7 @@ async function lossOf(
         `${into} does not belong to this takeover: mount the correct disk there, or move the directory elsewhere`,
       );
   }
-  const fault = await faultInKafkas(world, record, ends, surveys);
+  const fault = await faultInKafkas(world, record, ends, inventories);
   if (fault !== null)
     rejectTakeover(
       "kafka-incomplete",
@@ -167,7 +167,7 @@ async function lossOf(
   for (const directory of added) if (await disk.exists(`${directory}/${META_PROPERTIES}`)) used.push(directory);
   const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends) : { topics: {}, isExact: true };
   const { nodeId, atMs, isAlone = false } = record;
-  const restoredStarts = surveys.flatMap((survey) => [...lostStarts(survey, ends).keys()]);
+  const restoredStarts = inventories.flatMap((inventory) => [...lostStarts(inventory, ends).keys()]);
   return { nodeId, atMs, hasRun, isAlone, written, metadata, added: used, restoredStarts };
 }
 
@@ -176,11 +176,11 @@ async function faultInKafkas(
   world: World,
   { folders: directories, origin }: TakenOver,
   ends: readonly LogEnd[],
-  surveys: readonly DirectorySurvey[],
+  inventories: readonly DirectoryInventory[],
 ): Promise<string | null> {
   const { disk } = world;
   const logs = new Map(
-    surveys.flatMap((survey) => survey.logs).map((log) => [partitionDirName(log.topic, log.partition), log]),
+    inventories.flatMap((inventory) => inventory.logs).map((log) => [partitionDirName(log.topic, log.partition), log]),
   );
   let hasRunSince = false;
   const kafkas = directories.filter(({ wasEmpty }) => wasEmpty !== true);
@@ -239,13 +239,13 @@ async function syncIfThere(disk: Disk, directory: string): Promise<void> {
  */
 async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
   const directories = [];
-  const places = allDirectories(await resolveDirectories(disk, source.read().values, source.environment, null));
-  if (!(await Promise.all(places.map(({ from }) => disk.exists(from)))).includes(true))
+  const resolved = allDirectories(await resolveDirectories(disk, source.read().values, source.environment, null));
+  if (!(await Promise.all(resolved.map(({ from }) => disk.exists(from)))).includes(true))
     rejectTakeover(
       "no-data",
-      `directory ${someNames(places.map(({ from }) => from))} does not exist: check --config and log.dirs`,
+      `directory ${someNames(resolved.map(({ from }) => from))} does not exist: check --config and log.dirs`,
     );
-  for (const { from } of places) {
+  for (const { from } of resolved) {
     const fence = ourDirectoryIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
@@ -257,7 +257,7 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
     await (lock ?? rejectTakeover("in-use", `a takeover is running on ${fence}: stop it first`)).release();
     directories.push(from);
   }
-  for (const { from, into } of ask === null ? [] : places) {
+  for (const { from, into } of ask === null ? [] : resolved) {
     await syncIfThere(disk, into);
     await removeFence(disk, from);
   }

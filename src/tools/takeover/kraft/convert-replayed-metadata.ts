@@ -5,7 +5,7 @@ import { counted } from "../../../platform/base/plurals.js";
 import { nodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
-import { ConfigEntriesBuilder } from "../convert-configs-and-acls.js";
+import { ConfigEntriesBuilder } from "../config-entries-builder.js";
 import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, ConfigEntry, Rejection } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";

@@ -4,7 +4,7 @@
 import { CONTROL_TYPES } from "../../../protocol/records/control-records.js";
 import type { RecordView } from "../../../protocol/records/record-reader.js";
 import * as kraft from "../../../protocol/wire/internal/kraft-metadata.js";
-import { type Infer, Reader } from "../../../protocol/wire/message-declaration-dsl.js";
+import { type Infer, Reader } from "../../../protocol/wire/message.js";
 import { corruptMetadata, unknownRecord, UnreadableMetadata, USE_COPY } from "./errors.js";
 
 const FRAME = 1;

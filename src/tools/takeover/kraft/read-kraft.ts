@@ -9,10 +9,10 @@
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
 import { nodeId } from "../../../platform/base/branded-id-types.js";
 import { type Disk, DiskFault } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import { CodecError } from "../../../protocol/records/compression-error.js";
+import type { World } from "../../../platform/world/world.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
 import { RecordFault } from "../../../protocol/records/record-reader.js";
-import { ProtocolError } from "../../../protocol/wire/message-declaration-dsl.js";
+import { ProtocolError } from "../../../protocol/wire/message.js";
 import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
 import type { KafkaCluster, Rejection, Voter } from "../types.js";
 import { describeState } from "./convert-replayed-metadata.js";

@@ -18,7 +18,7 @@ import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { FIRST_BROKER_EPOCH, TakeoverRejected, type OnProgress, type Rejection, type TakeoverPlan } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
@@ -26,7 +26,7 @@ import { fingerprintOf } from "./kafka-directory.js";
 import { readingOf } from "./read-batches.js";
 import { changedDirectory } from "./blocking-log-errors.js";
 import { diskNeeds, diskSpaceRejections } from "./disk-space.js";
-import { unopenedFile } from "./build-segment-indexes.js";
+import { unopenedFile } from "./segment-indexer.js";
 import { mapConcurrently } from "./map-concurrently.js";
 import type { ScannedDirectory } from "./scan-directory.js";
 import type { FoundLog } from "./scan-log.js";
@@ -57,7 +57,7 @@ export async function buildDirectory(
   options: BuildOptions,
 ): Promise<BuiltDirectory> {
   const { into, nodeId, directoryId, plan, onProgress } = options;
-  rejectIfAny(found.survey.refusals);
+  rejectIfAny(found.inventory.refusals);
   await checkUnchanged(disk, found);
   await clear(disk, found, into);
 
@@ -66,7 +66,7 @@ export async function buildDirectory(
   rejectIfAny(await diskSpaceRejections(disk, into, await diskNeeds(disk, logs, into)));
 
   const counts = { linked: 0, copied: 0 };
-  const all = logs.reduce((sum, { log }) => sum + log.survey.bytes, 0);
+  const all = logs.reduce((sum, { log }) => sum + log.inventory.bytes, 0);
   const building: Building = {
     ...readingOf(disk),
     unopened: unopenedFile(disk),
@@ -107,8 +107,8 @@ function rejectIfAny(rejections: readonly Rejection[]): void {
   if (rejections.length > 0) throw new TakeoverRejected(rejections);
 }
 
-async function checkUnchanged(disk: Disk, { survey, fingerprint }: ScannedDirectory): Promise<void> {
-  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) rejectIfAny([changedDirectory(survey.path)]);
+async function checkUnchanged(disk: Disk, { inventory, fingerprint }: ScannedDirectory): Promise<void> {
+  if ((await fingerprintOf(disk, inventory.path)) !== fingerprint) rejectIfAny([changedDirectory(inventory.path)]);
 }
 
 /** Deletes the logs of an earlier build. Fails if the directory has a partition that Kafka's directory lacks. */
@@ -118,7 +118,7 @@ async function clear(disk: Disk, found: ScannedDirectory, into: string): Promise
   const kafkas = new Set(found.logs.map(keyOf));
   const isSource = names.includes(META_PROPERTIES) && (await fingerprintOf(disk, into)) === found.fingerprint;
   if (names.includes(BOOT_ID) || isSource || directories.some((name) => !kafkas.has(name))) {
-    const message = `${into} contains data that was not written by a takeover of ${found.survey.path}: move the data elsewhere, or choose another directory`;
+    const message = `${into} contains data that was not written by a takeover of ${found.inventory.path}: move the data elsewhere, or choose another directory`;
     rejectIfAny([{ code: "folder-in-use", message }]);
   }
   await makeDirectoryDurably(disk, into);
@@ -136,7 +136,7 @@ function plannedLogs(
   const ofOthers: string[] = [];
   const unassigned: string[] = [];
   for (const log of found.logs) {
-    const { topic: name, partition, topicId, end } = log.survey;
+    const { topic: name, partition, topicId, end } = log.inventory;
     const topic = topics.get(name);
     const { replicas = [], isr = [], markers = [] } = topic?.partitions[partition] ?? {};
     if (topic === undefined || !replicas.includes(nodeId)) unassigned.push(keyOf(log));
@@ -153,9 +153,9 @@ function plannedLogs(
     }
   }
   const note = (keys: readonly string[], why: string) =>
-    keys.length === 0 ? [] : [`${WARNING.notCarriedOver}: ${someNames(keys)} in ${found.survey.path} (${why})`];
+    keys.length === 0 ? [] : [`${WARNING.notCarriedOver}: ${someNames(keys)} in ${found.inventory.path} (${why})`];
   const holed = logs.filter(({ log, topic }) => log.hasGaps && !topic.isCompacted).map(({ log }) => keyOf(log));
-  const holes = `${someNames(holed)} in ${found.survey.path}: ${WARNING.offsetsMissing}, as they were in Kafka, although the topic is not compacted now`;
+  const holes = `${someNames(holed)} in ${found.inventory.path}: ${WARNING.offsetsMissing}, as they were in Kafka, although the topic is not compacted now`;
   return {
     logs,
     notes: [
@@ -171,11 +171,11 @@ async function writeCheckpoints(disk: Disk, into: string, logs: readonly Planned
     const offsets = new Map(logs.map((planned) => [keyOf(planned.log), offsetOf(planned)]));
     return writeFileAtomically(disk, `${into}/${name}`, encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS }));
   };
-  await write(LOG_STARTS, ({ log }) => log.survey.start);
-  await write(RECOVERY_POINTS, ({ log, markers }) => log.survey.end + markers.length);
+  await write(LOG_STARTS, ({ log }) => log.inventory.start);
+  await write(RECOVERY_POINTS, ({ log, markers }) => log.inventory.end + markers.length);
   await write(HIGH_WATERMARKS, ({ log }) => log.highWatermark);
 }
 
-function keyOf({ survey }: FoundLog): string {
-  return partitionDirName(survey.topic, survey.partition);
+function keyOf({ inventory }: FoundLog): string {
+  return partitionDirName(inventory.topic, inventory.partition);
 }

@@ -10,17 +10,17 @@ import {
 } from "../../../broker/log/files/file-names.js";
 import type { PooledFile } from "../../../broker/log/files/file-pool.js";
 import { writeSmallFile } from "../../../broker/log/files/small-files.js";
-import { encodeMark } from "../../../broker/log/compact/compacted-offset-checkpoint.js";
+import { encodeMark } from "../../../broker/log/compact/compaction-checkpoint.js";
 import { copyRange } from "../../../broker/log/recover/quarantine.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import { FIELD_AT } from "../../../protocol/records/batch.js";
 import type { PlannedMarker, PlannedTopic } from "../types.js";
 import { copyOfIndexes } from "./kafka-indexes.js";
-import type { FoundSegment } from "./single-pass-batch-scan.js";
+import type { FoundSegment } from "./batch-scanner.js";
 import { withMarkerSegment } from "./build-transaction-marker-segment.js";
 import { readBatches, type Reading } from "./read-batches.js";
 import { mayLink } from "./disk-space.js";
-import { indexFiles, SegmentIndexer, type IndexBytes } from "./build-segment-indexes.js";
+import { indexFiles, SegmentIndexer, type IndexBytes } from "./segment-indexer.js";
 import type { FoundLog } from "./scan-log.js";
 
 export interface Building extends Reading {
@@ -61,7 +61,7 @@ export async function buildLog(
     for (const { name, bytes } of indexFiles(base, indexes, segment.aborted)) write(name, bytes);
     building.onSegment(segment.bytes, isLinked ? "linked" : "copied");
   }
-  write(segmentName(log.survey.end + markers.length, "log"), new Uint8Array(0));
+  write(segmentName(log.inventory.end + markers.length, "log"), new Uint8Array(0));
   for (const { name, bytes } of withMarkerSegment(log, markers, building.unopened)) write(name, bytes);
   // Only committed records are compacted. A compaction mark at the log end would force a follower to discard its whole
   // log on any truncation.

@@ -6,7 +6,7 @@ import { TIME_ENTRY_BYTES, type TimeEntry } from "../../../broker/log/read/time-
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { SegmentFile } from "./segment-files.js";
-import type { IndexBytes } from "./build-segment-indexes.js";
+import type { IndexBytes } from "./segment-indexer.js";
 
 export class KafkaIndexes {
   /** Null if a file is missing, cannot be opened, or ends within an entry. */

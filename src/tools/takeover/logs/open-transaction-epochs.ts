@@ -4,7 +4,7 @@ import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { OpenTransaction } from "../types.js";
 import { KafkaIndexes } from "./kafka-indexes.js";
-import type { FoundSegment } from "./single-pass-batch-scan.js";
+import type { FoundSegment } from "./batch-scanner.js";
 import { readBatches, type Reading } from "./read-batches.js";
 
 export async function withFirstEpochs(

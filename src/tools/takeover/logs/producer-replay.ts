@@ -3,10 +3,10 @@
  * snapshots reflect expired producers and deleted or compacted batches. The log supplies each producer's last five
  * batches.
  */
-import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/snapshot-and-checkpoint-files.js";
+import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/derived-files.js";
 import { readSmallFile } from "../../../broker/log/files/small-files.js";
 import { decodeSnapshot } from "../../../broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../broker/log/producers/producer-state-manager.js";
 import type { AbortedTransaction, Marker } from "../../../broker/log/producers/aborted-transaction-index-format.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -18,7 +18,7 @@ export const UNKNOWN_MS = 0;
 
 export class ProducerReplay {
   highestId = -1n;
-  #producers = new Producers();
+  #producers = new ProducerStateManager();
   /** Kafka's snapshots that the replay has not reached yet, newest first. */
   readonly #ahead: SegmentFile[];
   /** The offset after the last added batch. */
@@ -75,7 +75,7 @@ export class ProducerReplay {
     return offset === this.log.first && this.#producers.size === 0 ? [] : snapshotFiles(offset, this.#producers);
   }
 
-  #adopt(kafkas: Producers): void {
+  #adopt(kafkas: ProducerStateManager): void {
     for (const [id, producer] of kafkas.entries()) {
       if (id > this.highestId) this.highestId = id;
       const seen = this.#producers.get(id);

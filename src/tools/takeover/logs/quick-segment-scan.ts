@@ -9,7 +9,7 @@
 import { segmentName } from "../../../broker/log/files/file-names.js";
 import type { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { decodeSnapshot } from "../../../broker/log/producers/producer-snapshot.js";
-import { CACHED_BATCHES, type Producers } from "../../../broker/log/producers/producer-state.js";
+import { CACHED_BATCHES, type ProducerStateManager } from "../../../broker/log/producers/producer-state-manager.js";
 import {
   abortedChecksum,
   decodeAborted,
@@ -172,7 +172,7 @@ class Skim {
  * Whether the tail contains what Kafka's producer snapshot lacks: the batches that producers may retry, and the start
  * of each transaction whose marker is at or above the high watermark.
  */
-function isEnough(tail: readonly SeenBatch[], producers: Producers, context: SkimContext): boolean {
+function isEnough(tail: readonly SeenBatch[], producers: ProducerStateManager, context: SkimContext): boolean {
   const all = [...producers.describe()];
   const newestMs = all.reduce((max, { lastTimestampMs }) => Math.max(max, lastTimestampMs), -1);
   const active = all.filter(({ lastTimestampMs }) => lastTimestampMs >= newestMs - RETRY_MS).length;

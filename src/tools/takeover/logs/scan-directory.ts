@@ -1,7 +1,7 @@
 /**
  * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ single-pass-batch-scan.ts ─▶ scan-log.ts
+ *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ batch-scanner.ts ─▶ scan-log.ts
  *                      ─▶ build-directory.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
@@ -16,17 +16,17 @@ import {
 } from "../../../broker/log/files/file-names.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
-import type { DirectorySurvey, OnProgress, Rejection } from "../types.js";
+import type { World } from "../../../platform/world/world.js";
+import type { DirectoryInventory, OnProgress, Rejection } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { listDirectory, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-directory.js";
-import type { SurveyOptions, Walking } from "./single-pass-batch-scan.js";
+import type { ScanOptions, Walking } from "./batch-scanner.js";
 import { readingOf } from "./read-batches.js";
 import { changedDirectory, unreadableCheckpoint, unrecovered } from "./blocking-log-errors.js";
 import { filesOf } from "./segment-files.js";
-import { unopenedFile } from "./build-segment-indexes.js";
+import { unopenedFile } from "./segment-indexer.js";
 import { mapConcurrently } from "./map-concurrently.js";
-import { scanLog, type FoundLog, type LogPlace } from "./scan-log.js";
+import { scanLog, type FoundLog, type LogLocation } from "./scan-log.js";
 
 const LOGS_AT_ONCE = 8;
 /** Enough memory for the indexes of at least 50 GB of segments. The build rereads any further segments. */
@@ -38,7 +38,7 @@ const ATTEMPTS = { full: 3, all: 12 } as const;
 
 export interface ScannedDirectory {
   /** The part that is sent to the coordinator. */
-  readonly survey: DirectorySurvey;
+  readonly inventory: DirectoryInventory;
   /** See `fingerprintOf`. */
   readonly fingerprint: string;
   readonly logs: readonly FoundLog[];
@@ -50,7 +50,7 @@ export async function scanDirectory(
   { disk }: Pick<World, "disk">,
   path: string,
   onProgress: OnProgress = () => undefined,
-  options: SurveyOptions = { depth: "full" },
+  options: ScanOptions = { depth: "full" },
 ): Promise<ScannedDirectory> {
   const { entries, logs: listed, fingerprint } = await listDirectory(disk, path);
   const owner = await readKafkaOwner(disk, path);
@@ -95,17 +95,17 @@ export async function scanDirectory(
     ...logs.flatMap((log) => log.notes),
   ];
   const activeMs = entries.find(({ name }) => name === HIGH_WATERMARKS)?.modifiedMs;
-  const survey = {
+  const inventory = {
     path,
     clusterId: owner?.clusterId ?? null,
     nodeId: owner?.nodeId ?? null,
     stoppedCleanly,
     ...(activeMs !== undefined && { activeMs }),
-    logs: logs.map((log) => log.survey),
+    logs: logs.map((log) => log.inventory),
     refusals: [...new Map(rejections.map((rejection) => [rejection.message, rejection])).values()],
     notes: [...new Set(notes)],
   };
-  return { survey, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
+  return { inventory, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
 }
 
 /**
@@ -114,15 +114,15 @@ export async function scanDirectory(
  */
 async function scanWithRetries(
   walking: Walking,
-  place: LogPlace,
+  location: LogLocation,
   listed: readonly DiskEntry[],
 ): Promise<readonly FoundLog[] | null> {
   const { disk } = walking;
-  const directory = `${place.path}/${partitionDirName(place.topic, place.partition)}`;
+  const directory = `${location.path}/${partitionDirName(location.topic, location.partition)}`;
   let entries = walking.isRunning === true ? await listLog(disk, directory) : listed;
   for (let attempt = 0; attempt < ATTEMPTS.all; attempt++) {
     const isHurried = attempt >= ATTEMPTS.full && walking.depth === "full";
-    const log = await scanLog(isHurried ? { ...walking, depth: "quick" } : walking, place, entries).catch(
+    const log = await scanLog(isHurried ? { ...walking, depth: "quick" } : walking, location, entries).catch(
       nullIfMissing,
     );
     const note = `${directory} kept changing while it was read, so only the ends of its closed segments were checked`;
@@ -162,14 +162,14 @@ const FUTURE = /^(.+)\.[0-9a-f]{32}-future$/;
 /** Checks across all of a node's log directories for a future replica that is the partition's only local copy. */
 export function rejectionsAcross(directories: readonly ScannedDirectory[]): readonly Rejection[] {
   const held = new Set(
-    directories.flatMap(({ survey }) => survey.logs.map((log) => partitionDirName(log.topic, log.partition))),
+    directories.flatMap(({ inventory }) => inventory.logs.map((log) => partitionDirName(log.topic, log.partition))),
   );
-  return directories.flatMap(({ survey, futures }) =>
+  return directories.flatMap(({ inventory, futures }) =>
     futures
       .filter((name) => !held.has(FUTURE.exec(name)?.[1] ?? ""))
       .map((name) => ({
         code: "unfinished-move",
-        message: `${survey.path}/${name} is this broker's only copy of that partition, left by an unfinished move between log directories: start the broker with all of its log.dirs, wait for the move to complete, and stop the broker`,
+        message: `${inventory.path}/${name} is this broker's only copy of that partition, left by an unfinished move between log directories: start the broker with all of its log.dirs, wait for the move to complete, and stop the broker`,
       })),
   );
 }

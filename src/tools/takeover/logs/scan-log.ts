@@ -1,5 +1,5 @@
 /** Scans one partition's directory, and keeps the data that the build needs, so that no batch is read twice. */
-import type { DerivedFile } from "../../../broker/log/files/snapshot-and-checkpoint-files.js";
+import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
 import {
   COMPACTED,
   decodePartitionMetadata,
@@ -16,18 +16,18 @@ import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { NO_UUID, uuid } from "../../../platform/base/branded-id-types.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { initCodecs } from "../../../protocol/records/compression-codecs.js";
-import type { Findings, LogSurvey, Rejection } from "../types.js";
+import type { Findings, LogInventory, Rejection } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import { CoordinatorRecords } from "./check-coordinator-records.js";
+import { CoordinatorRecords } from "./coordinator-records.js";
 import { withFirstEpochs } from "./open-transaction-epochs.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-directory.js";
-import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./single-pass-batch-scan.js";
+import { BatchScanner, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./batch-scanner.js";
 import { ProducerReplay } from "./producer-replay.js";
 import { shortLog, unreadableTopicId, unrecovered } from "./blocking-log-errors.js";
 import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {
-  readonly survey: LogSurvey;
+  readonly inventory: LogInventory;
   /** Oldest first. Empty segments are omitted, because Kontiki's recovery treats them as data loss. */
   readonly segments: readonly FoundSegment[];
   /** From the checkpoint, clamped to the log's offset range. */
@@ -45,7 +45,7 @@ export interface FoundLog extends Findings {
   readonly files: readonly DerivedFile[];
 }
 
-export interface LogPlace {
+export interface LogLocation {
   readonly path: string;
   readonly topic: string;
   readonly partition: number;
@@ -54,10 +54,14 @@ export interface LogPlace {
 }
 
 /** @throws DiskFault "missing" if a Kafka that still runs has removed one of `entries` */
-export async function scanLog(walking: Walking, place: LogPlace, entries: readonly DiskEntry[]): Promise<FoundLog> {
-  const { topic, partition, stoppedCleanly, checkpoints } = place;
+export async function scanLog(
+  walking: Walking,
+  location: LogLocation,
+  entries: readonly DiskEntry[],
+): Promise<FoundLog> {
+  const { topic, partition, stoppedCleanly, checkpoints } = location;
   const key = partitionDirName(topic, partition);
-  const directory = `${place.path}/${key}`;
+  const directory = `${location.path}/${key}`;
   const has = (name: string) => entries.some((entry) => entry.name === name);
   const read = (name: string) => {
     const bytes = has(name) ? readSmallFile(walking.disk, `${directory}/${name}`) : null;
@@ -77,7 +81,7 @@ export async function scanLog(walking: Walking, place: LogPlace, entries: readon
   const epochFile = read(EPOCH_CHECKPOINT);
   const kafkasEpochs = epochFile === null ? null : LeaderEpochCache.decode(epochFile);
   const maySkim = records === null && !has(SUSPECT);
-  const walk = new LogWalk(
+  const walk = new BatchScanner(
     walking,
     {
       topic,
@@ -123,7 +127,7 @@ export async function scanLog(walking: Walking, place: LogPlace, entries: readon
   return {
     refusals: rejections,
     notes: [...walk.notes, ...lowered, ...stored.notes],
-    survey: {
+    inventory: {
       topic,
       partition,
       topicId: id === null || id === NO_UUID ? null : uuid(id),

@@ -1,5 +1,5 @@
 /** Reads the batches that the takeover has skipped, while Kafka's files still exist. */
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { OnProgress } from "../types.js";
 import { scanDirectory } from "./scan-directory.js";
 
@@ -18,5 +18,5 @@ export async function verifyDirectory(
   const { logs } = await scanDirectory(world, from, onProgress, { depth: "full" });
   return logs
     .filter(({ problems }) => problems.length > 0)
-    .map(({ survey: { topic, partition }, problems }) => ({ topic, partition, problems }));
+    .map(({ inventory: { topic, partition }, problems }) => ({ topic, partition, problems }));
 }

@@ -4,7 +4,7 @@ import { named, someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { SALT_SECRET } from "../../../protocol/security/sasl/credential-lookup.js";
 import { isScram } from "../../../protocol/security/scram.js";
-import type { ClusterReport, KafkaCluster, NodeSurvey, RetentionReport, TakeoverReport } from "../types.js";
+import type { ClusterReport, KafkaCluster, NodeInventory, RetentionReport, TakeoverReport } from "../types.js";
 import type { FoundLog, FoundTopic } from "./match-logs.js";
 import { ascending, brokersWithReplicas } from "./choose-metadata.js";
 
@@ -14,7 +14,7 @@ const ID_SHOWN = 6;
 
 export function clusterReport(
   cluster: KafkaCluster,
-  surveys: readonly NodeSurvey[],
+  inventories: readonly NodeInventory[],
   topics: readonly FoundTopic[],
   retention: RetentionReport,
 ): ClusterReport {
@@ -31,9 +31,9 @@ export function clusterReport(
     brokers: ascending([
       ...brokersWithReplicas(cluster),
       ...cluster.brokers.map(({ id }) => id),
-      ...surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId),
+      ...inventories.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId),
     ]),
-    nodes: surveys.map(({ nodeId, roles, folders: directories }) => ({
+    nodes: inventories.map(({ nodeId, roles, folders: directories }) => ({
       id: nodeId,
       isBroker: roles.broker,
       stoppedCleanly: directories.every(({ stoppedCleanly }) => stoppedCleanly),

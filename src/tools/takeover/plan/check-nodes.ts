@@ -2,16 +2,16 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
-import type { KafkaCluster, NodeSurvey } from "../types.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { KafkaCluster, NodeInventory } from "../types.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import { ascending, brokersWithReplicas, hasCopy } from "./choose-metadata.js";
 import { missingNodes } from "./missing-nodes.js";
 
 /** The checks that need only one node's scan results. */
-export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: FindingsBuilder): void {
-  const { nodeId, folders: directories } = survey;
-  const copy = hasCopy(survey) ? survey.cluster : cluster;
-  const ids = [survey.clusterId, copy.clusterId, ...directories.map(({ clusterId }) => clusterId)];
+export function checkNode(cluster: KafkaCluster, inventory: NodeInventory, findings: FindingsBuilder): void {
+  const { nodeId, folders: directories } = inventory;
+  const copy = hasCopy(inventory) ? inventory.cluster : cluster;
+  const ids = [inventory.clusterId, copy.clusterId, ...directories.map(({ clusterId }) => clusterId)];
   const other = ids.find((id) => id !== null && id !== cluster.clusterId);
   if (other !== undefined)
     findings.reject(
@@ -28,7 +28,7 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
       "other-node",
       `${directory.path} belongs to node ${directory.nodeId}, but is configured on node ${nodeId}: correct node.id or log.dirs`,
     );
-  if (!survey.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
+  if (!inventory.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
     findings.reject(
       "not-a-broker",
       `node ${nodeId} has replicas, but is configured as a controller only: add broker to its process.roles`,
@@ -38,11 +38,11 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
 /** The checks that need the scan results of all nodes. */
 export function checkAttendance(
   cluster: KafkaCluster,
-  surveys: readonly NodeSurvey[],
+  inventories: readonly NodeInventory[],
   without: readonly NodeId[],
   findings: FindingsBuilder,
 ): void {
-  const present = surveys.map(({ nodeId }) => nodeId);
+  const present = inventories.map(({ nodeId }) => nodeId);
   for (const id of present.filter((one, i) => present.indexOf(one) !== i))
     findings.reject("duplicate-node", `two nodes have the id ${id}: give each the node.id that it had in Kafka`);
   for (const id of without.filter((one) => present.includes(one)))
@@ -50,13 +50,13 @@ export function checkAttendance(
       "left-out-but-here",
       `node ${id} is excluded, but is running the takeover: remove it from --without`,
     );
-  const missing = missingNodes(surveys, { without });
+  const missing = missingNodes(inventories, { without });
   if (missing.length > 0)
     findings.reject(
       "missing-node",
       `the takeover has not run on ${named("node", missing)}: run it on all nodes at the same time, or exclude a lost node with --without`,
     );
-  checkVoters(surveys, without, findings);
+  checkVoters(inventories, without, findings);
   for (const { id } of cluster.brokers.filter((one) => ![...present, ...without, ...missing].includes(one.id)))
     findings.noteFor(
       String(id),
@@ -64,8 +64,12 @@ export function checkAttendance(
     );
 }
 
-function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[], findings: FindingsBuilder): void {
-  const views = groupBy(surveys, ({ voterAddresses }) => voterAddresses.toSorted().join(",").toLowerCase());
+function checkVoters(
+  inventories: readonly NodeInventory[],
+  without: readonly NodeId[],
+  findings: FindingsBuilder,
+): void {
+  const views = groupBy(inventories, ({ voterAddresses }) => voterAddresses.toSorted().join(",").toLowerCase());
   if (views.size > 1) {
     const each = Array.from(views, ([voters, nodes]) => `${voters} on ${named("node", nodes.map(idOf))}`);
     return findings.reject(
@@ -73,17 +77,17 @@ function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[],
       `the voters differ (${each.join("; ")}): configure the same voters on all nodes`,
     );
   }
-  const voters = ascending(surveys.flatMap((survey) => survey.voters));
+  const voters = ascending(inventories.flatMap((inventory) => inventory.voters));
   const gone = voters.filter((id) => without.includes(id));
   if (gone.length > 0 && gone.length * 2 >= voters.length)
     findings.reject(
       "no-quorum",
       `without ${named("node", gone)}, the ${named("voter", voters)} cannot elect a leader: a majority of the voters must participate`,
     );
-  for (const { nodeId } of surveys.filter((one) => voters.includes(one.nodeId) && !one.roles.controller))
+  for (const { nodeId } of inventories.filter((one) => voters.includes(one.nodeId) && !one.roles.controller))
     findings.reject("not-a-controller", `node ${nodeId} is a voter: add controller to its process.roles`);
 }
 
-function idOf({ nodeId }: NodeSurvey): NodeId {
+function idOf({ nodeId }: NodeInventory): NodeId {
   return nodeId;
 }

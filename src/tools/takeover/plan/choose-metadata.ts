@@ -1,34 +1,40 @@
 /** Chooses the authoritative copy among the nodes' differing copies of Kafka's metadata. */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
-import type { KafkaCluster, NodeSurvey } from "../types.js";
-import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./error-and-warning-collector.js";
+import type { KafkaCluster, NodeInventory } from "../types.js";
+import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings-builder.js";
 
-type Holder = NodeSurvey & { readonly cluster: KafkaCluster };
+type Holder = NodeInventory & { readonly cluster: KafkaCluster };
 
 /**
  * A KRaft log's committed offset is not stored. Among a majority of voters, the most up-to-date copy has all committed
  * records, and Kafka's next leader would commit the rest of it. Until a voter has reported, any node's copy is used.
  */
-export function countingCopy(surveys: readonly NodeSurvey[]): KafkaCluster | null {
-  const holders = surveys.filter(hasCopy);
+export function countingCopy(inventories: readonly NodeInventory[]): KafkaCluster | null {
+  const holders = inventories.filter(hasCopy);
   const voters = holders.filter(({ wasVoter, cluster }) => wasVoter && cluster.origin === "kraft");
   const [best] = (voters.length > 0 ? voters : holders).sort((a, b) => compareRanks(b.cluster, a.cluster));
   return best?.cluster ?? null;
 }
 
 /** A dynamic quorum's voters come from the log, and a static quorum's from the settings. Empty with ZooKeeper. */
-export function kafkaVoters(cluster: KafkaCluster, surveys: readonly NodeSurvey[]): readonly NodeId[] {
+export function kafkaVoters(cluster: KafkaCluster, inventories: readonly NodeInventory[]): readonly NodeId[] {
   if (cluster.origin !== "kraft") return [];
-  const ids = cluster.voters.length > 0 ? cluster.voters.map(({ id }) => id) : surveys.flatMap(({ voters }) => voters);
+  const ids =
+    cluster.voters.length > 0 ? cluster.voters.map(({ id }) => id) : inventories.flatMap(({ voters }) => voters);
   return ascending(ids);
 }
 
 /** Rejects the takeover unless the chosen copy is known to contain all committed metadata. */
-export function checkCopy(cluster: KafkaCluster, surveys: readonly NodeSurvey[], findings: FindingsBuilder): void {
-  if (cluster.origin !== "kraft" || surveys.some((survey) => survey.cluster !== null && !hasCopy(survey))) return;
-  const voters = kafkaVoters(cluster, surveys);
-  const holders = surveys.filter(hasCopy);
+export function checkCopy(
+  cluster: KafkaCluster,
+  inventories: readonly NodeInventory[],
+  findings: FindingsBuilder,
+): void {
+  if (cluster.origin !== "kraft" || inventories.some((inventory) => inventory.cluster !== null && !hasCopy(inventory)))
+    return;
+  const voters = kafkaVoters(cluster, inventories);
+  const holders = inventories.filter(hasCopy);
   const lacking = voters.filter((id) => !holders.some(({ nodeId, wasVoter }) => nodeId === id && wasVoter));
   if (lacking.length * 2 >= voters.length)
     return findings.reject(
@@ -53,8 +59,8 @@ export function ascending(ids: readonly NodeId[]): readonly NodeId[] {
 }
 
 /** An unreadable copy has a negative rank, and is reported with its own error. */
-export function hasCopy(survey: NodeSurvey): survey is Holder {
-  return survey.cluster !== null && survey.cluster.rank[0] >= 0;
+export function hasCopy(inventory: NodeInventory): inventory is Holder {
+  return inventory.cluster !== null && inventory.cluster.rank[0] >= 0;
 }
 
 function compareRanks({ rank: a }: KafkaCluster, { rank: b }: KafkaCluster): number {

@@ -4,7 +4,7 @@
  */
 import { readSuperUsers } from "../../../protocol/security/principal.js";
 import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import type { Compared } from "./effective-settings.js";
 import { READ_AT_START, type Tolerance } from "./compared-settings.js";
 
@@ -13,12 +13,13 @@ const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthor
 const UNRULED = "allow.everyone.if.no.acl.found";
 
 export function checkStaticSettings(broker: Compared, hasAcls: boolean, findings: FindingsBuilder): void {
-  const { survey, kafka, node } = broker;
+  const { inventory, kafka, node } = broker;
   for (const [name, tolerance] of READ_AT_START) {
     const [was, is] = [kafka.value(name), node.value(name)];
     if (was === is) continue;
     if (!isTolerated(tolerance, Number(was), Number(is))) rejectDifference(broker, name, findings);
-    else findings.noteFor(String(survey.nodeId), (ids) => `${name} was ${was} in Kafka, and is ${is} on node ${ids}`);
+    else
+      findings.noteFor(String(inventory.nodeId), (ids) => `${name} was ${was} in Kafka, and is ${is} on node ${ids}`);
   }
   checkRights(broker, hasAcls, findings);
 }
@@ -28,8 +29,8 @@ function isTolerated(tolerance: Tolerance, was: number, is: number): boolean {
 }
 
 function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuilder): void {
-  const { survey, kafka, node } = broker;
-  const id = String(survey.nodeId);
+  const { inventory, kafka, node } = broker;
+  const id = String(inventory.nodeId);
   const reject = (sentence: (ids: string) => string) => findings.rejectFor(id, "authorizer", sentence);
   const [had, has] = [kafka.value(AUTHORIZER) !== "", node.value(AUTHORIZER) !== ""];
   const line = `${AUTHORIZER}=${STANDARD_AUTHORIZER}`;
@@ -57,10 +58,10 @@ function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuild
 }
 
 /** A new cluster checks this when its first broker registers, but the takeover's first image already has brokers. */
-export function checkExposure({ survey }: Compared, findings: FindingsBuilder): void {
-  if (survey.settings.isExposed === true)
+export function checkExposure({ inventory }: Compared, findings: FindingsBuilder): void {
+  if (inventory.settings.isExposed === true)
     findings.rejectFor(
-      String(survey.nodeId),
+      String(inventory.nodeId),
       "exposed-controllers",
       (ids) =>
         `any client that can reach the controller listener could change the ACLs, because the listener accepts plaintext: on node ${ids}, map the listener to SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes can reach it`,
@@ -72,10 +73,14 @@ function superUsers(text: string): readonly string[] {
   return "wrong" in users ? [text] : [...users];
 }
 
-function rejectDifference({ survey, kafka, node }: Compared, name: BrokerSettingName, findings: FindingsBuilder): void {
+function rejectDifference(
+  { inventory, kafka, node }: Compared,
+  name: BrokerSettingName,
+  findings: FindingsBuilder,
+): void {
   const [was, is] = [kafka.value(name), node.value(name)];
   findings.rejectFor(
-    String(survey.nodeId),
+    String(inventory.nodeId),
     "setting-differs",
     (ids) => `${name} would be ${is === "" ? "empty" : is} on node ${ids}, unlike in Kafka: add ${name}=${was}`,
   );

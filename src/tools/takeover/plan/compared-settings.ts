@@ -3,7 +3,7 @@ import { TOPIC_SETTINGS } from "../../../controller/metadata/topic-settings.js";
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { exposureOf } from "../../../protocol/security/unauthenticated-controller-check.js";
 import { ABOUT_RECORDS } from "../../copy/target-topic-settings.js";
-import type { SettingsSurvey, Values } from "../types.js";
+import type { SettingsInventory, Values } from "../types.js";
 import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 
 const OF_TOPICS: readonly string[] = [
@@ -52,7 +52,7 @@ export const OF_LISTENERS =
 export const SECRET_LOGINS =
   /(^|\.)(sasl\.jaas\.config|ssl\.truststore\.certificates|ssl\.keystore\.(key|certificate\.chain))$/;
 
-const SURVEYED: ReadonlySet<string> = new Set([
+const COLLECTED_SETTINGS: ReadonlySet<string> = new Set([
   ...STORABLE,
   ...READ_AT_START.keys(),
   UNDER_PRESSURE,
@@ -68,16 +68,16 @@ const SURVEYED: ReadonlySet<string> = new Set([
 ]);
 
 /** Both inputs are explicit settings, without defaults. Only listed names are kept, so no secret leaves the node. */
-export function comparedSettings(kafkaSettings: Values, nodeSettings: Values): SettingsSurvey {
+export function comparedSettings(kafkaSettings: Values, nodeSettings: Values): SettingsInventory {
   const exposure = exposureOf((name) => nodeSettings[name]?.trim() ?? null);
   return {
-    kafka: surveyed(kafkaSettings),
-    node: surveyed(nodeSettings),
+    kafka: collectedSettings(kafkaSettings),
+    node: collectedSettings(nodeSettings),
     ...(exposure?.isRejected === true ? { isExposed: true } : {}),
   };
 }
 
-function surveyed(given: Values): Values {
-  const entries = Object.entries(given).filter(([name]) => SURVEYED.has(name) || OF_LISTENERS.test(name));
+function collectedSettings(given: Values): Values {
+  const entries = Object.entries(given).filter(([name]) => COLLECTED_SETTINGS.has(name) || OF_LISTENERS.test(name));
   return Object.fromEntries(entries.map(([name, value]) => [name, value.trim()]));
 }

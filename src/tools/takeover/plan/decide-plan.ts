@@ -8,15 +8,15 @@ import { counted } from "../../../platform/base/plurals.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
 import { decideLosses, lossName } from "../data-loss-acceptance.js";
-import type { KafkaCluster, NodeSurvey, Rejection, TakeoverPlan, TakeoverReport } from "../types.js";
+import type { KafkaCluster, NodeInventory, Rejection, TakeoverPlan, TakeoverReport } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
-import { FindingsBuilder } from "./error-and-warning-collector.js";
+import { FindingsBuilder } from "./findings-builder.js";
 import { firstRetention } from "./predict-retention.js";
 import { type FoundLog, logsOf, matchLogs } from "./match-logs.js";
 import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./choose-metadata.js";
 import { warnBeforeRestart, withMissingMarkers } from "./missing-transaction-markers.js";
-import { PlannedSettings } from "./initial-configs-and-acls.js";
+import { PlannedSettings } from "./planned-settings.js";
 import { planTopic } from "./plan-topic.js";
 import { clusterReport } from "./build-takeover-report.js";
 
@@ -43,11 +43,11 @@ export interface PlanDecision {
  */
 const PRODUCER_ID_MAX = PRODUCER_ID_LEAP / 2n;
 
-export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): PlanDecision {
+export function decidePlan(given: readonly NodeInventory[], options: PlanOptions): PlanDecision {
   const { without, nowMs, isDryRun = false } = options;
-  const surveys = [...given].sort((a, b) => a.nodeId - b.nodeId);
-  const cluster = countingCopy(surveys);
-  const findings = findingsOf(surveys, cluster);
+  const inventories = [...given].sort((a, b) => a.nodeId - b.nodeId);
+  const cluster = countingCopy(inventories);
+  const findings = findingsOf(inventories, cluster);
   if (cluster === null) {
     if (findings.build().refusals.length === 0)
       findings.reject("no-metadata", "no copy of Kafka's metadata was found: check metadata.log.dir and log.dirs");
@@ -55,15 +55,15 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
     return { plan: null, rejections: report.refusals, report };
   }
 
-  for (const survey of surveys) checkNode(cluster, survey, findings);
+  for (const inventory of inventories) checkNode(cluster, inventory, findings);
   if (!isDryRun) {
-    checkAttendance(cluster, surveys, without, findings);
-    checkCopy(cluster, surveys, findings);
+    checkAttendance(cluster, inventories, without, findings);
+    checkCopy(cluster, inventories, findings);
   }
-  const settings = new PlannedSettings(cluster, surveys, findings);
-  const logs = logsOf(surveys);
-  const found = matchLogs(cluster, surveys, logs, findings);
-  const attendance = { present: surveys.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
+  const settings = new PlannedSettings(cluster, inventories, findings);
+  const logs = logsOf(inventories);
+  const found = matchLogs(cluster, inventories, logs, findings);
+  const attendance = { present: inventories.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
   const planned = found.map((topic) => planTopic(topic, settings.policyOf(topic.name, nowMs), attendance, findings));
   // In a dry run, the logs may still be growing or belong to followers.
   const topics = isDryRun ? planned : withMissingMarkers({ cluster, found }, planned, findings);
@@ -73,9 +73,14 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   warnBeforeRestart(topics, findings);
 
   const { refusals: rejections, notes } = findings.build();
-  const report = { refusals: rejections, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
+  const report = {
+    refusals: rejections,
+    notes,
+    isDryRun,
+    cluster: clusterReport(cluster, inventories, found, retention),
+  };
   if (isDryRun || rejections.length > 0) return { plan: null, rejections, report };
-  const brokers = surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
+  const brokers = inventories.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
   // `finish` requires accepting missing records again, because more may be missing by then.
   const settled = [...findings.losses, ...findings.explained].filter(({ cause }) => cause !== "incomplete-leader");
   const plan: TakeoverPlan = {
@@ -87,7 +92,7 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
     nextProducerId: nextProducerId(cluster, logs),
     brokers: ascending([...brokersWithReplicas(cluster), ...brokers]).map((id) => ({
       id,
-      rack: rackOf(id, cluster, surveys),
+      rack: rackOf(id, cluster, inventories),
     })),
     notes,
     report,
@@ -106,24 +111,25 @@ function checkLeftBehind(cluster: KafkaCluster, without: readonly NodeId[], find
     );
 }
 
-function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | null): FindingsBuilder {
+function findingsOf(inventories: readonly NodeInventory[], counting: KafkaCluster | null): FindingsBuilder {
   const findings = new FindingsBuilder();
-  for (const { cluster } of surveys)
+  for (const { cluster } of inventories)
     if (cluster !== null) findings.include(cluster === counting ? cluster : { refusals: cluster.refusals, notes: [] });
-  for (const survey of surveys) {
+  for (const inventory of inventories) {
     // Prefix the node id, because different nodes often use the same paths.
-    const here = (text: string) => (surveys.length > 1 ? `node ${survey.nodeId}: ${text}` : text);
-    const isOfMetadata = (message: string) => survey.cluster?.refusals.some((one) => one.message === message) === true;
-    for (const { refusals: rejections, notes } of [survey, ...survey.folders]) {
+    const here = (text: string) => (inventories.length > 1 ? `node ${inventory.nodeId}: ${text}` : text);
+    const isOfMetadata = (message: string) =>
+      inventory.cluster?.refusals.some((one) => one.message === message) === true;
+    for (const { refusals: rejections, notes } of [inventory, ...inventory.folders]) {
       for (const { code, message } of rejections) if (!isOfMetadata(message)) findings.reject(code, here(message));
-      for (const note of notes) if (survey.cluster?.notes.includes(note) !== true) findings.note(here(note));
+      for (const note of notes) if (inventory.cluster?.notes.includes(note) !== true) findings.note(here(note));
     }
   }
   return findings;
 }
 
 /** A scan with errors may have skipped logs, which must not be reported again as missing. */
-function hasAllLogs({ roles, refusals: rejections, folders: directories }: NodeSurvey): boolean {
+function hasAllLogs({ roles, refusals: rejections, folders: directories }: NodeInventory): boolean {
   return (
     roles.broker &&
     (directories.length > 0 || rejections.length === 0) &&
@@ -138,7 +144,7 @@ function nextProducerId(cluster: KafkaCluster, logs: readonly FoundLog[]): bigin
   );
 }
 
-function rackOf(id: NodeId, cluster: KafkaCluster, surveys: readonly NodeSurvey[]): string | null {
-  const given = surveys.find(({ nodeId }) => nodeId === id)?.settings.node["broker.rack"];
+function rackOf(id: NodeId, cluster: KafkaCluster, inventories: readonly NodeInventory[]): string | null {
+  const given = inventories.find(({ nodeId }) => nodeId === id)?.settings.node["broker.rack"];
   return given || (cluster.brokers.find((broker) => broker.id === id)?.rack ?? null);
 }

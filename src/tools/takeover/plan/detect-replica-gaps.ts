@@ -7,7 +7,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { lostRecords } from "../data-loss-acceptance.js";
 import type { KafkaPartition, PlannedPartition } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import type { FoundLog } from "./match-logs.js";
 
 export interface Cleanup {
@@ -48,18 +48,18 @@ export function completeReplicas(
   const complete = logs.filter(
     (log) => !incomplete.includes(log) && log.lastEpoch === leader.lastEpoch && log.end === leader.end,
   );
-  const place = (log: FoundLog) => `${log.topic}-${log.partition} on broker ${log.nodeId}`;
+  const replicaText = (log: FoundLog) => `${log.topic}-${log.partition} on broker ${log.nodeId}`;
   if (complete.length === 0) {
     for (const log of incomplete) {
       // A compaction that the shutdown interrupted leaves gaps above the cleaner's checkpoint.
-      if (isCompacted) findings.noteFor(place(log), (names) => `compacted further than other replicas: ${names}`);
+      if (isCompacted) findings.noteFor(replicaText(log), (names) => `compacted further than other replicas: ${names}`);
       else findings.lose(lostRecords("incomplete-leader", log, lacking(log)));
     }
     return { isr };
   }
   for (const log of incomplete)
     findings.noteFor(
-      place(log),
+      replicaText(log),
       (names) => `replicas that ${WARNING.lackSegment} are fetched again from the leader: ${names}`,
     );
   const planned = complete.filter((log) => leaders.includes(log));

@@ -2,7 +2,7 @@
 import { brokerSetting, type BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 import { normalised } from "../../../controller/metadata/parse-setting-value.js";
 import { withoutUnit } from "../../../platform/format/setting-values-with-units.js";
-import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../types.js";
+import type { KafkaCluster, ConfigEntry, NodeInventory, Values } from "../types.js";
 import type { TopicSettingName } from "../../../controller/metadata/topic-settings.js";
 
 const NO_LIMIT = "9223372036854775807";
@@ -49,13 +49,13 @@ export class EffectiveSettings {
     this.#layers = () => [stored.of("broker", String(id)), stored.of("broker", ""), file];
   }
 
-  static ofNode(stored: Stored, { nodeId, settings }: NodeSurvey): EffectiveSettings {
+  static ofNode(stored: Stored, { nodeId, settings }: NodeInventory): EffectiveSettings {
     return new EffectiveSettings(stored, nodeId, settings.node, () => false);
   }
 
   static ofKafka(
     stored: Stored,
-    { nodeId, settings }: NodeSurvey,
+    { nodeId, settings }: NodeInventory,
     { origin, version }: KafkaCluster,
   ): EffectiveSettings {
     // ZooKeeper does not record Kafka's version, but it is below 4.
@@ -102,7 +102,7 @@ export class EffectiveSettings {
 
 /** One node's effective settings in Kafka and after the takeover. */
 export interface Compared {
-  readonly survey: NodeSurvey;
+  readonly inventory: NodeInventory;
   readonly kafka: EffectiveSettings;
   readonly node: EffectiveSettings;
 }

@@ -2,12 +2,12 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { lostRecords } from "../data-loss-acceptance.js";
-import type { KafkaCluster, KafkaTopic, LogSurvey, NodeSurvey } from "../types.js";
+import type { KafkaCluster, KafkaTopic, LogInventory, NodeInventory } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import { derivedTopicId } from "./derive-missing-topic-id.js";
 
-export interface FoundLog extends LogSurvey {
+export interface FoundLog extends LogInventory {
   readonly nodeId: NodeId;
   readonly logDir: string;
   readonly stoppedCleanly: boolean;
@@ -20,21 +20,21 @@ export interface FoundTopic extends KafkaTopic {
   readonly logs: ReadonlyMap<number, readonly FoundLog[]>;
 }
 
-export function logsOf(surveys: readonly NodeSurvey[]): readonly FoundLog[] {
-  return surveys.flatMap(({ nodeId, folders: directories }) =>
+export function logsOf(inventories: readonly NodeInventory[]): readonly FoundLog[] {
+  return inventories.flatMap(({ nodeId, folders: directories }) =>
     directories.flatMap(({ path, stoppedCleanly, activeMs, logs }) =>
       logs.map((log) => ({ ...log, nodeId, logDir: path, stoppedCleanly, activeMs })),
     ),
   );
 }
 
-export function hasRecords({ start, end }: LogSurvey): boolean {
+export function hasRecords({ start, end }: LogInventory): boolean {
   return end > start;
 }
 
 export function matchLogs(
   cluster: KafkaCluster,
-  surveys: readonly NodeSurvey[],
+  inventories: readonly NodeInventory[],
   logs: readonly FoundLog[],
   findings: FindingsBuilder,
 ): readonly FoundTopic[] {
@@ -43,7 +43,7 @@ export function matchLogs(
   for (const same of groupBy(topics, ({ id }) => id).values())
     for (const { name } of same.length > 1 ? same : [])
       findings.rejectFor(name, "topic-id", (names) => `topics share an id: ${names}. Use "kontiki copy"`);
-  checkLeftovers(topics, logs, deletedTopics(cluster, surveys), findings);
+  checkLeftovers(topics, logs, deletedTopics(cluster, inventories), findings);
   return topics;
 }
 
@@ -66,10 +66,10 @@ function matchTopic(
     );
   const isOwn = (log: FoundLog) => (log.topicId ?? id) === id;
   const own = logs.filter((log) => isOwn(log) && isReplica(log));
-  for (const copies of groupBy(own, placeOf).values())
+  for (const copies of groupBy(own, replicaText).values())
     for (const log of copies.length > 1 ? copies : [])
       findings.rejectFor(
-        `${placeOf(log)} in ${log.logDir}`,
+        `${replicaText(log)} in ${log.logDir}`,
         "duplicate-log",
         (names) =>
           `a broker has two logs for the same partition, which would also prevent Kafka from starting: ${names}. Move the older log out of log.dirs`,
@@ -84,9 +84,9 @@ function matchTopic(
  * Ids or names that prove a deletion if the current metadata lacks them. A KRaft broker that was down during a deletion
  * still has the topic in its own, older copy of the metadata.
  */
-function deletedTopics(cluster: KafkaCluster, surveys: readonly NodeSurvey[]): ReadonlySet<string> {
+function deletedTopics(cluster: KafkaCluster, inventories: readonly NodeInventory[]): ReadonlySet<string> {
   if (cluster.origin !== "kraft") return new Set(cluster.deleted);
-  const copies = surveys.flatMap((survey) => survey.cluster ?? []);
+  const copies = inventories.flatMap((inventory) => inventory.cluster ?? []);
   return new Set(copies.flatMap(({ deleted = [], topics }) => [...deleted, ...topics.flatMap(({ id }) => id ?? [])]));
 }
 
@@ -113,12 +113,12 @@ function checkLeftovers(
     findings.explained.push(loss);
     const what = isCurrent ? "that are no longer assigned to their broker" : "of topics that Kafka has deleted";
     findings.noteFor(
-      isCurrent ? placeOf(log) : log.topic,
+      isCurrent ? replicaText(log) : log.topic,
       (names) => `${WARNING.notCarriedOver}: logs ${what}: ${names}`,
     );
   }
 }
 
-function placeOf({ topic, partition, nodeId }: FoundLog): string {
+function replicaText({ topic, partition, nodeId }: FoundLog): string {
   return `${topic}-${partition} on broker ${nodeId}`;
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import type { NodeSurvey } from "../types.js";
+import type { NodeInventory } from "../types.js";
 import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./choose-metadata.js";
 
 /**
@@ -7,12 +7,12 @@ import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./cho
  * order. Each result may contain newer metadata, so the list is recomputed after each.
  */
 export function missingNodes(
-  surveys: readonly NodeSurvey[],
+  inventories: readonly NodeInventory[],
   { without }: { readonly without: readonly NodeId[] },
 ): NodeId[] {
-  const cluster = countingCopy(surveys);
-  const ofKafka = cluster === null ? [] : [...kafkaVoters(cluster, surveys), ...brokersWithReplicas(cluster)];
-  return ascending([...surveys.flatMap(({ voters }) => voters), ...ofKafka]).filter(
-    (id) => !without.includes(id) && !surveys.some(({ nodeId }) => nodeId === id),
+  const cluster = countingCopy(inventories);
+  const ofKafka = cluster === null ? [] : [...kafkaVoters(cluster, inventories), ...brokersWithReplicas(cluster)];
+  return ascending([...inventories.flatMap(({ voters }) => voters), ...ofKafka]).filter(
+    (id) => !without.includes(id) && !inventories.some(({ nodeId }) => nodeId === id),
   );
 }

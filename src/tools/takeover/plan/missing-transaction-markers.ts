@@ -15,7 +15,7 @@ import type {
   PlannedPartition,
   PlannedTopic,
 } from "../types.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import type { FoundLog, FoundTopic } from "./match-logs.js";
 
 /** Both maps are keyed by `recordsKey`. */

@@ -5,7 +5,7 @@ import { named } from "../../../platform/format/lists.js";
 import type { PlannedPartition, PlannedTopic } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { type Cleanup, completeReplicas } from "./detect-replica-gaps.js";
-import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./error-and-warning-collector.js";
+import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings-builder.js";
 import type { FoundTopic } from "./match-logs.js";
 import { type Attendance, type Doubt, chooseInitialIsr } from "./initial-isr.js";
 

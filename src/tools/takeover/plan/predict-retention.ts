@@ -6,11 +6,11 @@
 import { expiredSegments } from "../../../broker/log/delete/retention.js";
 import { retentionOf } from "../../copy/target-topic-settings.js";
 import { lostRecords } from "../data-loss-acceptance.js";
-import type { LogSurvey, PlannedTopic, RetentionReport } from "../types.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { LogInventory, PlannedTopic, RetentionReport } from "../types.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import type { FoundLog, FoundTopic } from "./match-logs.js";
 import type { Compared } from "./effective-settings.js";
-import type { PlannedSettings } from "./initial-configs-and-acls.js";
+import type { PlannedSettings } from "./planned-settings.js";
 
 /** A segment that expired within this time plus one check interval may have expired after Kafka stopped. */
 const STOPPED_FOR_MS = 3_600_000;
@@ -45,7 +45,7 @@ export function firstRetention(
       const { isOwn } = settings.ofTopic("kafka", on, topic.name, "retention.ms");
       const isDefault = !isOwn && on.kafka.given("log.retention.ms") === null;
       const intervalMs = Number(on.kafka.value("log.retention.check.interval.ms"));
-      const own = logs.filter(({ nodeId }) => nodeId === on.survey.nodeId);
+      const own = logs.filter(({ nodeId }) => nodeId === on.inventory.nodeId);
       for (const log of own) {
         // Kafka no longer served records that only a stale replica still has.
         const leader = mayLead(log) ? log : (topic.logs.get(log.partition)?.find(mayLead) ?? log);
@@ -98,7 +98,7 @@ export function lastCheckMs(stoppedMs: number, intervalMs: number): number {
  * @param isStored whether the time limit is in the metadata; if so, old timestamps in a recently written segment are
  *   not evidence
  */
-export function overdueEnd(log: LogSurvey, rule: Rule, checkMs: number, isStored: boolean): number {
+export function overdueEnd(log: LogInventory, rule: Rule, checkMs: number, isStored: boolean): number {
   // For a segment modified after `checkMs`, its size at that time is unknown. Assume one byte, because an empty segment
   // never expires.
   const then = log.segments.map((segment) =>
@@ -110,7 +110,7 @@ export function overdueEnd(log: LogSurvey, rule: Rule, checkMs: number, isStored
 }
 
 /** The log start offset after a retention check. */
-function expiredEnd({ segments, start, end }: LogSurvey, { ms, bytes }: Rule, nowMs: number): number {
+function expiredEnd({ segments, start, end }: LogInventory, { ms, bytes }: Rule, nowMs: number): number {
   const facts = segments.map((segment, i) => ({
     ...segment,
     next: segments[i + 1]?.base ?? end,
@@ -121,7 +121,7 @@ function expiredEnd({ segments, start, end }: LogSurvey, { ms, bytes }: Rule, no
   return Math.max(start, facts[expiredSegments(facts, rule).length - 1]?.next ?? start);
 }
 
-function bytesBetween({ segments, end }: LogSurvey, from: number, to: number): number {
+function bytesBetween({ segments, end }: LogInventory, from: number, to: number): number {
   return segments.reduce((sum, { bytes }, i) => {
     const next = segments[i + 1]?.base ?? end;
     return sum + (next > from && next <= to ? bytes : 0);

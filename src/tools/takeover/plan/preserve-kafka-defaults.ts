@@ -10,7 +10,7 @@ import { listed } from "../../../platform/format/lists.js";
 import type { Origin } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { raisedToMin } from "./validate-dynamic-settings.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import type { Compared, Stored } from "./effective-settings.js";
 import { STORABLE } from "./compared-settings.js";
 
@@ -23,7 +23,7 @@ export function keepKafkasDefaults(
   stored: Stored,
   findings: FindingsBuilder,
 ): void {
-  const brokers = nodes.filter(({ survey }) => survey.roles.broker);
+  const brokers = nodes.filter(({ inventory }) => inventory.roles.broker);
   const lines = new Set<string>();
   const store = (broker: string, name: string, value: string) => {
     const wrong = invalidReason(brokerSetting(name) ?? { type: "string" }, value);
@@ -37,13 +37,13 @@ export function keepKafkasDefaults(
     const differing = () => brokers.filter((broker) => broker.node.value(name) !== wanted(broker));
     const [value, ...others] = new Set(brokers.map(wanted));
     if (value !== undefined && others.length === 0 && differing().length > 0) store("", name, value);
-    for (const broker of differing()) store(String(broker.survey.nodeId), name, wanted(broker));
+    for (const broker of differing()) store(String(broker.inventory.nodeId), name, wanted(broker));
   }
 
   // Controllers use these two settings, so each needs one cluster-wide value. The lowest min.insync.replicas keeps
   // every writable partition writable.
   const min = Math.min(...(brokers.length > 0 ? brokers : nodes).map(({ kafka }) => Number(kafka.value(MIN_ISR))));
-  const electors = nodes.filter(({ survey }) => (origin === "kraft" ? survey.wasVoter : survey.roles.broker));
+  const electors = nodes.filter(({ inventory }) => (origin === "kraft" ? inventory.wasVoter : inventory.roles.broker));
   const isUnclean = (electors.length > 0 ? electors : nodes).every(({ kafka }) => kafka.value(UNCLEAN) === "true");
   for (const [name, value] of [
     [MIN_ISR, String(min)],

@@ -10,9 +10,9 @@ import { TOPIC_SETTINGS, topicSetting } from "../../../controller/metadata/topic
 import { counted } from "../../../platform/base/plurals.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { MIN_VALUES, settingsFor } from "../../copy/target-topic-settings.js";
-import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../types.js";
+import type { KafkaCluster, ConfigEntry, NodeInventory, Values } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import type { FindingsBuilder } from "./error-and-warning-collector.js";
+import type { FindingsBuilder } from "./findings-builder.js";
 import { OF_LISTENERS, SECRET_LOGINS } from "./compared-settings.js";
 
 const TOPIC_DEFAULTS: ReadonlyMap<string, string | null> = new Map(
@@ -28,7 +28,7 @@ interface LeftOut {
 }
 
 interface Check {
-  readonly surveys: readonly NodeSurvey[];
+  readonly inventories: readonly NodeInventory[];
   readonly findings: FindingsBuilder;
   readonly leftOut: LeftOut[];
   /** Whether `message.timestamp.difference.max.ms` applies. Kafka 4 ignores a value that an earlier version stored. */
@@ -38,7 +38,7 @@ interface Check {
 /** Skips ACLs, users and quotas, which were validated when read, and settings that Kontiki itself stored. */
 export function checkedKept(
   cluster: KafkaCluster,
-  surveys: readonly NodeSurvey[],
+  inventories: readonly NodeInventory[],
   findings: FindingsBuilder,
 ): readonly ConfigEntry[] {
   const topics = new Set(cluster.topics.map(({ name }) => name));
@@ -54,7 +54,7 @@ export function checkedKept(
   if (cluster.origin === "kontiki-zookeeper") return current;
 
   const hasOneTimestampLimit = Number.parseInt(cluster.version ?? "3") < 4;
-  const check: Check = { surveys, findings, leftOut: [], hasOneTimestampLimit };
+  const check: Check = { inventories, findings, leftOut: [], hasOneTimestampLimit };
   const kept = current.map((entry) => ({ ...entry, values: checkedValues(entry, check) }));
   for (const same of groupBy(check.leftOut, ({ key, of, why }) => `${key} ${of} ${why}`).values())
     for (const { key, of, why } of same.slice(0, 1)) {
@@ -124,11 +124,11 @@ export function raisedToMin(key: string, value: string): string {
   return Number(value) < min ? String(min) : value;
 }
 
-function demandInFile({ name }: ConfigEntry, key: string, value: string, { surveys, findings }: Check): null {
+function demandInFile({ name }: ConfigEntry, key: string, value: string, { inventories, findings }: Check): null {
   // Operators reload a key store by setting the listener-prefixed location to the file's unprefixed value.
   const general = key.endsWith("ssl.client.auth") ? key : key.replace(/^listener\.name\.[^.]+\./, "");
   const isIn = (file: Values) => (file[key] ?? file[general]) === value;
-  for (const { nodeId, roles, settings } of surveys) {
+  for (const { nodeId, roles, settings } of inventories) {
     const isMeant = roles.broker && (name === "" || name === String(nodeId));
     if (isMeant && !isIn(settings.node) && !isIn(settings.kafka))
       findings.rejectFor(

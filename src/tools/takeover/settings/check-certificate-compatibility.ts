@@ -4,7 +4,7 @@ import { EXPIRES_SOON_MS, noHandshake, trustStoreWarnings } from "../../../node/
 import { PARTIAL_CHAINS, withoutIssuer } from "../../../node/security/tls-material.js";
 import { testIdentity } from "../../../platform/host/tls/handshake-self-test.js";
 import type { ListenerTls } from "../../../protocol/security/listener-security.js";
-import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
+import { FindingsBuilder } from "../plan/findings-builder.js";
 import type { Findings } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 

@@ -4,7 +4,7 @@
  */
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import type { GivenSettings } from "../../../node/load-settings.js";
-import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
+import { FindingsBuilder } from "../plan/findings-builder.js";
 import { READ_AT_START, STORABLE } from "../plan/compared-settings.js";
 import type { Findings, Origin } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
@@ -27,7 +27,7 @@ const BITNAMI_RENAMED = {
 const ESSENTIAL: readonly string[] = ["ZOOKEEPER_CONNECT", "PROCESS_ROLES", "CONTROLLER_LISTENER_NAMES", "LOG_DIRS"];
 
 export function checkImageVariables(
-  { values, places }: GivenSettings,
+  { values, origins }: GivenSettings,
   variables: Environment,
   origin: Origin,
 ): Findings {
@@ -37,8 +37,8 @@ export function checkImageVariables(
     /^(\/opt)?\/bitnami\//.test(values.get("log.dirs") ?? "") ||
     ESSENTIAL.some((suffix) => variables[`KAFKA_CFG_${suffix}`] && !variables[`KAFKA_${suffix}`]);
   const reader = isBitnami ? "Bitnami's image ignores" : "all images but Bitnami's ignore";
-  for (const [name, place] of places) {
-    const suffix = /^KAFKA_(?:CFG_)?(.*)$/.exec(place)?.[1];
+  for (const [name, location] of origins) {
+    const suffix = /^KAFKA_(?:CFG_)?(.*)$/.exec(location)?.[1];
     const setting = brokerSetting(name);
     if (suffix === undefined || name.startsWith("kontiki.")) continue;
     if (setting === null ? !name.startsWith("listener.name.") : setting.use === "none") continue;
@@ -53,7 +53,7 @@ export function checkImageVariables(
   for (const [old, current] of isBitnami ? Object.entries(BITNAMI_RENAMED) : [])
     if (variables[old] && variables[old] !== variables[current])
       reject(`${old} was read by Bitnami's image, but Kontiki ignores it: rename it to ${current}`);
-  if ((isBitnami || origin === "kraft") && !places.has("advertised.listeners"))
+  if ((isBitnami || origin === "kraft") && !origins.has("advertised.listeners"))
     for (const variable of ["KAFKA_ADVERTISED_HOST_NAME", "KAFKA_ADVERTISED_PORT"].filter((one) => variables[one]))
       reject(
         `${variable} sets the advertised address in Kontiki, but this Kafka ignored it: remove it, or set KAFKA_ADVERTISED_LISTENERS`,

@@ -12,7 +12,7 @@ import { dialOnce } from "../../../platform/world/tcp-port-probe.js";
 import { type Network, NetworkFault } from "../../../platform/world/network.js";
 import type { TlsPeer } from "../../../platform/world/tls-option-types.js";
 import { certificateNames } from "../../../protocol/security/principal-mapping.js";
-import { FindingsBuilder } from "../plan/error-and-warning-collector.js";
+import { FindingsBuilder } from "../plan/findings-builder.js";
 import type { Findings, TakeoverSetup, Voter } from "../types.js";
 
 const DIAL_MS = 5_000;

@@ -62,8 +62,8 @@ export interface Owner {
 }
 
 /** Reads the first `meta.properties` found. Returns null if no directory has one. */
-export async function ownerOf(disk: Disk, places: TakeoverDirectories): Promise<Owner | null> {
-  for (const { from: path } of allDirectories(places)) {
+export async function ownerOf(disk: Disk, directories: TakeoverDirectories): Promise<Owner | null> {
+  for (const { from: path } of allDirectories(directories)) {
     const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
     if (meta === null) continue;
     const values = metaValues(meta);
@@ -76,7 +76,7 @@ export async function ownerOf(disk: Disk, places: TakeoverDirectories): Promise<
       path,
       nodeId: /^\d+$/.test(id) ? Number(id) : null,
       writer: isKafkas({ path, names, meta }) ? kafka : "kontiki",
-      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_DIRECTORY}`),
+      hasMetadataLog: await disk.exists(`${directories.metadata.from}/${METADATA_DIRECTORY}`),
     };
   }
   return null;

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { brokersWithReplicas, countingCopy } from "../plan/choose-metadata.js";
 import { missingNodes } from "../plan/missing-nodes.js";
-import type { NodeSurvey, Rejection, Voter } from "../types.js";
+import type { NodeInventory, Rejection, Voter } from "../types.js";
 import type { Agreement } from "./agreed-plan.js";
 
 export interface Expected {
@@ -12,27 +12,30 @@ export interface Expected {
   readonly agreement: Agreement | null;
 }
 
-export function awaitedNodes(surveys: readonly NodeSurvey[], { voters, without, agreement }: Expected): NodeId[] {
+export function awaitedNodes(
+  inventories: readonly NodeInventory[],
+  { voters, without, agreement }: Expected,
+): NodeId[] {
   const known = [...voters, ...(agreement?.nodes ?? [])].map(({ id }) => id);
-  const all = new Set([...known, ...(surveys.length === 0 ? [] : missingNodes(surveys, { without }))]);
-  const hasCome = (id: NodeId) => surveys.some(({ nodeId }) => nodeId === id);
+  const all = new Set([...known, ...(inventories.length === 0 ? [] : missingNodes(inventories, { without }))]);
+  const hasCome = (id: NodeId) => inventories.some(({ nodeId }) => nodeId === id);
   return [...all].filter((id) => !without.includes(id) && !hasCome(id)).sort((a, b) => a - b);
 }
 
 /** New controllers for a ZooKeeper-mode cluster cannot know its brokers until the first broker has connected. */
-export function awaitsFirstBroker(surveys: readonly NodeSurvey[]): boolean {
-  return surveys.every(({ cluster }) => cluster === null) && !surveys.some(isBrokerAndVoter);
+export function awaitsFirstBroker(inventories: readonly NodeInventory[]): boolean {
+  return inventories.every(({ cluster }) => cluster === null) && !inventories.some(isBrokerAndVoter);
 }
 
-function isBrokerAndVoter({ roles }: NodeSurvey): boolean {
+function isBrokerAndVoter({ roles }: NodeInventory): boolean {
   return roles.broker && roles.controller;
 }
 
 /** A volume that is not mounted looks like a lost one, and only the operator can tell them apart. */
-export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Rejection[] {
-  const cluster = countingCopy(surveys);
+export function emptyBrokers(inventories: readonly NodeInventory[]): readonly Rejection[] {
+  const cluster = countingCopy(inventories);
   const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
-  return surveys
+  return inventories
     .filter(
       ({ nodeId, roles, folders: directories }) => roles.broker && directories.length === 0 && brokers.includes(nodeId),
     )

@@ -15,7 +15,7 @@ import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js"
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { makeDirectoryDurably, parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { firstRecords } from "../plan/initial-metadata.js";
 import type { NodeBuilt } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreed-plan.js";

@@ -9,25 +9,25 @@
  */
 import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
-import { Signal } from "../../../platform/world/condition-variable.js";
-import { withSaltSecret } from "../convert-configs-and-acls.js";
+import { Signal } from "../../../platform/world/signal.js";
+import { withSaltSecret } from "../config-entries-builder.js";
 import { decidePlan } from "../plan/decide-plan.js";
 import { TakeoverRejected, type NodeBuilt, type Rejection } from "../types.js";
 import { isDecidedOn, type Agreement } from "./agreed-plan.js";
 import { awaitedNodes, awaitsFirstBroker, emptyBrokers } from "./awaited-nodes.js";
 import { bootstrapQuorum, isBootstrapped } from "./bootstrap-quorum.js";
-import { TakeoverConnection, METHOD, TELL_MS, type Message, type Surveyed } from "./coordinator-node-protocol.js";
-import type { LocalNode } from "./write-local-directories.js";
+import { TakeoverConnection, METHOD, TELL_MS, type Message, type NodeScanReport } from "./takeover-connection.js";
+import type { LocalNode } from "./local-node.js";
 import { takePart } from "./participant.js";
 import { noData, ofNode, rejectionsOf, rejectIfAny } from "./shared-takeover-errors.js";
-import type { Lookout } from "./detect-running-kontiki.js";
+import type { RunningNodeDetector } from "./running-node-detector.js";
 
 /** Connections beyond this limit are closed immediately. */
 const LINES_MAX = 1_024;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** A node that has sent its scan results. The UUIDs identify an `Agreement`. */
-interface Seat extends Surveyed {
+interface Seat extends NodeScanReport {
   readonly line: TakeoverConnection;
   waiting: string;
   sent: Uuid | null;
@@ -52,14 +52,14 @@ export class TakeoverCoordinator {
   /** The latest confirmation round. It becomes invalid when a node connects or disconnects. */
   #round = { number: 0, isValid: false };
   #changes = 0;
-  #lookedMs = -Infinity;
+  #checkedMs = -Infinity;
   #isListening = false;
   #isFounding = false;
   #isClosed = false;
 
   constructor(
     readonly node: LocalNode,
-    readonly lookout: Lookout,
+    readonly lookout: RunningNodeDetector,
   ) {
     this.#changed = new Signal(node.world);
     const stored = node.stored?.agreement;
@@ -98,7 +98,7 @@ export class TakeoverCoordinator {
       const changes = this.#changes;
       const rejections = await rejectionsOf(this.#step());
       if (rejections.length > 0) this.#reject(rejections);
-      if (changes === this.#changes) await this.#changed.wait(LOOK_MS);
+      if (changes === this.#changes) await this.#changed.wait(POLL_MS);
     }
     await this.#inform();
   }
@@ -114,14 +114,14 @@ export class TakeoverCoordinator {
       const hint = hasVoter ? this.lookout.occupiedText(missing) : ". If Kafka is still running there, stop it first";
       return this.#waitFor(`waiting for the takeover on ${named("node", missing)}${hint}`);
     }
-    if (awaitsFirstBroker(seats.map(({ survey }) => survey)))
+    if (awaitsFirstBroker(seats.map(({ survey: inventory }) => inventory)))
       return this.#waitFor("waiting for the takeover on a broker that has Kafka's files");
     if (this.#replaced.size > 0)
       return this.#waitFor(
         `waiting for an earlier takeover process to exit on ${named("node", [...this.#replaced.values()])}`,
       );
     const agreement = this.#agreement;
-    const present = seats.map(({ survey, digest }) => ({ id: survey.nodeId, digest }));
+    const present = seats.map(({ survey: inventory, digest }) => ({ id: inventory.nodeId, digest }));
     if (agreement === null || !isDecidedOn(agreement, present)) return this.#decide(seats, present);
 
     // Other nodes receive the plan only after the coordinator has stored it durably.
@@ -129,7 +129,9 @@ export class TakeoverCoordinator {
       if (seat.sent !== agreement.id) seat.line.send({ kind: "plan", agreement });
       seat.sent = agreement.id;
     }
-    const building = seats.filter(({ built }) => built?.by !== agreement.id).map(({ survey }) => survey.nodeId);
+    const building = seats
+      .filter(({ built }) => built?.by !== agreement.id)
+      .map(({ survey: inventory }) => inventory.nodeId);
     if (building.length > 0)
       return this.#say(`waiting for ${named("node", building)} to build the new log directories`, building);
 
@@ -145,15 +147,15 @@ export class TakeoverCoordinator {
   async #decide(seats: readonly Seat[], nodes: Agreement["nodes"]): Promise<void> {
     const { world, setup, options } = this.node;
     const changes = this.#changes;
-    await this.lookout.look(); // an excluded voter may be running after all
+    await this.lookout.check(); // an excluded voter may be running after all
     if (changes !== this.#changes || this.lookout.found !== null) return;
 
-    const surveys = seats.map(({ survey }) => survey);
-    if (surveys.every(({ cluster }) => cluster === null)) rejectIfAny([noData(setup)]);
-    rejectIfAny(emptyBrokers(surveys));
+    const inventories = seats.map(({ survey: inventory }) => inventory);
+    if (inventories.every(({ cluster }) => cluster === null)) rejectIfAny([noData(setup)]);
+    rejectIfAny(emptyBrokers(inventories));
     const nowMs = Math.floor(world.clock.wallMs());
     const acceptLoss = seats.flatMap((seat) => seat.acceptLoss ?? []);
-    const { plan, rejections } = decidePlan(surveys, { without: options.without, acceptLoss, nowMs });
+    const { plan, rejections } = decidePlan(inventories, { without: options.without, acceptLoss, nowMs });
     if (plan === null) throw new TakeoverRejected(rejections);
     this.#agreement = {
       id: world.random.uuid(),
@@ -177,17 +179,17 @@ export class TakeoverCoordinator {
 
   #awaited(): readonly NodeId[] {
     const { setup, options } = this.node;
-    const surveys = [...this.#seats.values()].map(({ survey }) => survey);
-    return awaitedNodes(surveys, { voters: setup.voters, without: options.without, agreement: this.#agreement });
+    const inventories = [...this.#seats.values()].map(({ survey: inventory }) => inventory);
+    return awaitedNodes(inventories, { voters: setup.voters, without: options.without, agreement: this.#agreement });
   }
 
   async #waitFor(text: string): Promise<void> {
     const { world } = this.node;
     await this.#listen();
     this.#say(text, []);
-    if (world.clock.nowMs() - this.#lookedMs < LOOK_MS) return;
-    this.#lookedMs = world.clock.nowMs();
-    world.own(this.lookout.look(), "looking for a running cluster");
+    if (world.clock.nowMs() - this.#checkedMs < POLL_MS) return;
+    this.#checkedMs = world.clock.nowMs();
+    world.own(this.lookout.check(), "looking for a running cluster");
   }
 
   #say(text: string, except: readonly NodeId[]): void {
@@ -269,9 +271,9 @@ export class TakeoverCoordinator {
    * Registers a node. An earlier connection with the same node id probably belongs to a dead process. If that process
    * is alive, it rejects the takeover.
    */
-  #seat(line: TakeoverConnection, surveyed: Surveyed): Seat {
-    const { nodeId } = surveyed.survey;
-    const seat = { ...surveyed, line, waiting: "", sent: null, stored: null, built: null, confirmed: 0 };
+  #seat(line: TakeoverConnection, report: NodeScanReport): Seat {
+    const { nodeId } = report.survey;
+    const seat = { ...report, line, waiting: "", sent: null, stored: null, built: null, confirmed: 0 };
     const before = this.#seats.get(nodeId)?.line;
     before?.send({ kind: "replaced", by: line.remote });
     if (before !== undefined) this.#replaced.set(before, nodeId);

@@ -3,16 +3,16 @@
  * deleted or reassigned meanwhile would look like old metadata or a missing disk.
  */
 import { someNames } from "../../../platform/format/lists.js";
-import type { KafkaCluster, NodeSurvey } from "../types.js";
+import type { KafkaCluster, NodeInventory } from "../types.js";
 
 /** @param later the metadata after the logs were read; null if Kafka is stopped */
-export function withoutChangedTopics(survey: NodeSurvey, later: KafkaCluster | null): NodeSurvey {
-  const { cluster, folders: directories, notes } = survey;
-  if (cluster === null || later === null) return survey;
+export function withoutChangedTopics(inventory: NodeInventory, later: KafkaCluster | null): NodeInventory {
+  const { cluster, folders: directories, notes } = inventory;
+  if (cluster === null || later === null) return inventory;
   const [before, after] = [assignmentsOf(cluster), assignmentsOf(later)];
   const changed = new Set([...before.keys(), ...after.keys()].filter((name) => before.get(name) !== after.get(name)));
   return {
-    ...survey,
+    ...inventory,
     cluster: {
       ...cluster,
       topics: cluster.topics.filter(({ name }) => !changed.has(name)),

@@ -16,9 +16,9 @@ import { stillRunning } from "../detect-running-kafka.js";
 import { writeEnds } from "../plan-files.js";
 import type { Voter } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreed-plan.js";
-import { homeOf, type LocalNode } from "./write-local-directories.js";
+import { homeOf, type LocalNode } from "./local-node.js";
 import { rejectTakeover, rejectIfAny, rejectOtherCluster } from "./shared-takeover-errors.js";
-import { imageOf } from "./detect-running-kontiki.js";
+import { imageOf } from "./running-node-detector.js";
 
 const ASK_MS = 2_000;
 

@@ -1,17 +1,17 @@
 /**
  * Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See
- * coordinator-node-protocol.ts.
+ * takeover-connection.ts.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { missingNodesText } from "../../../platform/world/unreachable-nodes-message.js";
 import { within } from "../../../platform/world/promise-timeout.js";
 import { lostStarts } from "../finish-or-undo/restore-log-start-offsets.js";
 import { readEnds } from "../plan-files.js";
-import { TakeoverRejected, type NodeSurvey, type Rejection, type Voter } from "../types.js";
-import { TakeoverConnection, METHOD, TELL_MS, type Greeting, type Message } from "./coordinator-node-protocol.js";
-import { homeOf, type LocalNode } from "./write-local-directories.js";
+import { TakeoverRejected, type NodeInventory, type Rejection, type Voter } from "../types.js";
+import { TakeoverConnection, METHOD, TELL_MS, type Greeting, type Message } from "./takeover-connection.js";
+import { homeOf, type LocalNode } from "./local-node.js";
 import { rejectionsOf, rejectTakeover, rejectIfAny, rejectOtherCluster } from "./shared-takeover-errors.js";
-import type { Lookout } from "./detect-running-kontiki.js";
+import type { RunningNodeDetector } from "./running-node-detector.js";
 
 const RETRY_MS = 200;
 const GREETING_MAX_MS = 10_000;
@@ -20,16 +20,16 @@ const GREETING_MAX_MS = 10_000;
 type Ending = "founded" | "late" | "broken";
 
 /** Reconnects until the takeover is complete, or the cluster is found to be running. @throws TakeoverRejected */
-export async function followFounder(node: LocalNode, founder: Voter, lookout: Lookout): Promise<void> {
+export async function followFounder(node: LocalNode, founder: Voter, lookout: RunningNodeDetector): Promise<void> {
   const { clock, rpc } = node.world;
-  const rejections = node.builtBy === null ? await rejectionsOf(node.survey()) : [];
+  const rejections = node.builtBy === null ? await rejectionsOf(node.scan()) : [];
   const tellUntilMs = clock.nowMs() + TELL_MS;
   while (lookout.found === null) {
     if (clock.nowMs() > tellUntilMs) rejectIfAny(rejections);
     const line = TakeoverConnection.over(rpc.open(founder, METHOD));
     const ending = await takePart(node, line, founder.id, () => node.complete());
     if (ending === "founded") return;
-    node.world.own(lookout.look(), "looking for a running cluster");
+    node.world.own(lookout.check(), "looking for a running cluster");
     const absent = missingNodesText([{ id: founder.id, address: founder, end: line.end }]);
     const hint = lookout.occupiedText([founder.id]);
     if (ending === "late")
@@ -87,10 +87,10 @@ async function converse(
   checkFounder(node, greeting, founder);
   if (greeting.founded !== null) return greeting.founded === node.builtBy?.id ? "founded" : "late";
   if (greeting.without.includes(node.setup.nodeId)) return "late";
-  const { survey, digest } = await node.survey();
-  await checkLogStarts(node, survey);
+  const { inventory, digest } = await node.scan();
+  await checkLogStarts(node, inventory);
   const { acceptLoss = [] } = node.options;
-  line.send({ kind: "survey", survey, digest, acceptLoss, attempt: node.stored?.agreement.attempt ?? 0 });
+  line.send({ kind: "survey", survey: inventory, digest, acceptLoss, attempt: node.stored?.agreement.attempt ?? 0 });
 
   for (let message = await line.next(); message !== null; message = await line.next()) {
     switch (message.kind) {
@@ -123,7 +123,7 @@ async function converse(
 }
 
 /** Kafka may have been restarted while the takeover was interrupted. */
-async function checkLogStarts({ world, setup }: LocalNode, { folders: directories }: NodeSurvey): Promise<void> {
+async function checkLogStarts({ world, setup }: LocalNode, { folders: directories }: NodeInventory): Promise<void> {
   const ends = (await readEnds(world.disk, homeOf(setup))) ?? [];
   if (directories.every((directory) => lostStarts(directory, ends).size === 0)) return;
   const message =

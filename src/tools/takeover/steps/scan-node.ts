@@ -5,10 +5,10 @@ import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.j
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { commaList, named } from "../../../platform/format/lists.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
 import { downtimeNote } from "../logs/estimate-downtime.js";
-import type { SurveyOptions } from "../logs/single-pass-batch-scan.js";
+import type { ScanOptions } from "../logs/batch-scanner.js";
 import { expectedNeeds, spaceFindings } from "../logs/disk-space.js";
 import { rejectionsAcross, scanDirectory, type ScannedDirectory } from "../logs/scan-directory.js";
 import { brokersWithReplicas } from "../plan/choose-metadata.js";
@@ -20,14 +20,14 @@ import {
   TakeoverRejected,
   type Findings,
   type KafkaCluster,
-  type NodeSurvey,
+  type NodeInventory,
   type Rejection,
   type TakeoverSetup,
 } from "../types.js";
 import { kontikiDirectoryRejections } from "../zookeeper/kontiki-shutdown-check.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
 import { withoutChangedTopics } from "./dry-run-topic-changes.js";
-import { pack } from "./coordinator-node-protocol.js";
+import { pack } from "./takeover-connection.js";
 import type { TakeoverOptions } from "./options.js";
 
 /** The result of inspecting the top level of Kafka's directories. */
@@ -39,20 +39,20 @@ export interface Source {
 }
 
 export interface LocalScan {
-  readonly survey: NodeSurvey;
+  readonly inventory: NodeInventory;
   /** `filesStamp` before anything was read. */
   readonly stamp: string;
   /** A hash of all inputs that this node contributes to the plan. */
   readonly digest: string;
-  readonly folders: readonly SurveyedInto[];
+  readonly folders: readonly ScannedTarget[];
 }
 
-interface SurveyedInto {
+interface ScannedTarget {
   readonly found: ScannedDirectory;
   readonly into: string;
 }
 
-export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<Source> {
+export async function inspectSource(disk: Disk, setup: TakeoverSetup): Promise<Source> {
   const directories = [];
   for (const { from: path } of allDirectories(setup)) {
     const names = (await disk.list(path)).map(({ name }) => name);
@@ -109,11 +109,11 @@ export async function scanNode(
   const cluster = await attempt(() => readCluster(world, setup, options));
   if (cluster !== null) rejections.push(...unnamedVoters(setup, cluster, options.without));
   // The takeover is downtime for clients, so only a dry run reads every batch.
-  const how: SurveyOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
+  const how: ScanOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
   const directories = (await attempt(() => scanDirectories(world, setup, options, how))) ?? [];
   const disks = await directoryFindings(world, setup, directories, how);
   rejections.push(...disks.refusals);
-  const survey: NodeSurvey = {
+  const inventory: NodeInventory = {
     nodeId: setup.nodeId,
     roles: setup.roles,
     voters: setup.voters.map(({ id }) => id),
@@ -122,16 +122,16 @@ export async function scanNode(
     clusterId: source.clusterId,
     cluster,
     settings: comparedSettings(setup.kafkaSettings, options.nodeSettings),
-    folders: directories.map(({ found }) => found.survey),
+    folders: directories.map(({ found }) => found.inventory),
     refusals: rejections,
     notes: [...running.notes, ...disks.notes],
   };
   const later =
     how.isRunning === true && cluster !== null ? await attempt(() => readCluster(world, setup, options)) : null;
   return {
-    survey: withoutChangedTopics(survey, later),
+    inventory: withoutChangedTopics(inventory, later),
     stamp,
-    digest: digestOf(setup, survey, stamp),
+    digest: digestOf(setup, inventory, stamp),
     folders: directories,
   };
 }
@@ -164,8 +164,8 @@ async function scanDirectories(
   world: World,
   setup: TakeoverSetup,
   { onProgress }: Pick<TakeoverOptions, "onProgress">,
-  how: SurveyOptions,
-): Promise<readonly SurveyedInto[]> {
+  how: ScanOptions,
+): Promise<readonly ScannedTarget[]> {
   const directories = [];
   for (const { from, into } of setup.roles.broker ? setup.folders : []) {
     if (await world.disk.exists(`${from}/${META_PROPERTIES}`))
@@ -177,8 +177,8 @@ async function scanDirectories(
 async function directoryFindings(
   world: World,
   setup: TakeoverSetup,
-  scannedDirectories: readonly SurveyedInto[],
-  { depth, isRunning = false }: SurveyOptions,
+  scannedDirectories: readonly ScannedTarget[],
+  { depth, isRunning = false }: ScanOptions,
 ): Promise<Findings> {
   const directories = [];
   const rejections = [...rejectionsAcross(scannedDirectories.map(({ found }) => found))];
@@ -187,7 +187,7 @@ async function directoryFindings(
   for (const { found, into } of scannedDirectories) {
     directories.push({ into, needs: await expectedNeeds(world.disk, found, into) });
     if (setup.origin === "kontiki-zookeeper")
-      rejections.push(...(await kontikiDirectoryRejections(world, found.survey.path)));
+      rejections.push(...(await kontikiDirectoryRejections(world, found.inventory.path)));
   }
   const space = await spaceFindings(world.disk, directories);
   if (!isBegun) rejections.push(...space.refusals);
@@ -199,7 +199,7 @@ async function directoryFindings(
 }
 
 /** `stamp` represents the logs. `rank` is excluded, because each read of a running ZooKeeper raises the zxid. */
-function digestOf(setup: TakeoverSetup, { settings, cluster }: NodeSurvey, stamp: string): string {
+function digestOf(setup: TakeoverSetup, { settings, cluster }: NodeInventory, stamp: string): string {
   const { roles, voters, overlay } = setup;
   const metadata = cluster && { ...cluster, rank: null, notes: null };
   const facts = { kind: "digest", roles, voters, overlay, folders: allDirectories(setup), settings, metadata, stamp };

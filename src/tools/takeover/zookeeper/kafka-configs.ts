@@ -3,11 +3,11 @@ import type { Acl } from "../../../protocol/security/acl/acl.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../../protocol/security/acl/operation-and-resource-codes.js";
 import type { NamedEntity } from "../../../protocol/security/quotas/alter-validation.js";
 import { isScram, readCredential } from "../../../protocol/security/scram.js";
-import { ConfigEntriesBuilder } from "../convert-configs-and-acls.js";
+import { ConfigEntriesBuilder } from "../config-entries-builder.js";
 import { SECRET_LOGINS } from "../plan/compared-settings.js";
 import type { ConfigEntry } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import { JsonNode, unreadable } from "./parse-znode-json.js";
+import { JsonNode, unreadable } from "./json-node.js";
 import { childrenOf, type Znode } from "./tree.js";
 
 export const ACL_TREES = { literal: "/kafka-acl", prefixed: "/kafka-acl-extended/prefixed" } as const;

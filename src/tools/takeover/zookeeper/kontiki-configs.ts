@@ -2,7 +2,7 @@
 import { FEATURE_LEVEL } from "../../../controller/metadata/records.js";
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import type { ConfigEntry } from "../types.js";
-import { JsonNode } from "./parse-znode-json.js";
+import { JsonNode } from "./json-node.js";
 import { childrenOf, find, rejectTakeover, type Znode } from "./tree.js";
 
 /** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRejected */

@@ -4,7 +4,7 @@
  */
 import { CLEAN_SHUTDOWN, JOURNAL_HALVES, SYNC_FAILED, UNSYNCED } from "../../../broker/log/files/file-names.js";
 import { listPartitionDirectories } from "../../../broker/log/directory/unrecovered-logs.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { Rejection } from "../types.js";
 
 /** Files that indicate pending recovery. Startup deletes each once the segments are complete. */

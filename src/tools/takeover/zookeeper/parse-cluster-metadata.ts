@@ -4,7 +4,7 @@ import { counted } from "../../../platform/base/plurals.js";
 import { nodeId } from "../../../platform/base/branded-id-types.js";
 import type { KafkaCluster, Origin, Rejection } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
-import { JsonNode, unreadable } from "./parse-znode-json.js";
+import { JsonNode, unreadable } from "./json-node.js";
 import { ACL_TREES, CONFIG_PATHS, readKafkaConfigs } from "./kafka-configs.js";
 import { readFeatureLevel, readKontikiConfigs } from "./kontiki-configs.js";
 import { readTopics } from "./topics.js";

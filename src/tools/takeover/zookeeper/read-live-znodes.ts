@@ -3,7 +3,7 @@ import { type ZkResult, connectZooKeeper, type ZooKeeper } from "../../../contro
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
 import { whileProgressing } from "../../../platform/world/progress-timeout.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { insert, rejectTakeover, znode, type Znode, type ZnodeTree } from "./tree.js";
 
 export const USE_FILES =

@@ -5,7 +5,7 @@
  *   a server's files   rebuild-znodes-from-files.ts ─┘              kafka-configs.ts or kontiki-configs.ts
  */
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import type { KafkaCluster, Origin, Values } from "../types.js";
 import { clusterOf, WANTED } from "./parse-cluster-metadata.js";
 import { readLiveTree, USE_FILES } from "./read-live-znodes.js";

@@ -4,7 +4,7 @@
  */
 import { JuteError } from "../../../controller/zookeeper/wire/jute.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../platform/world/world.js";
 import { CodecError, decompress } from "../../../protocol/records/compression-codecs.js";
 import { decodeLog, type TreeChange } from "./transaction-log-file.js";
 import { decodeSnapshot, type Snapshot } from "./snapshot-file.js";
@@ -12,7 +12,7 @@ import { find, insert, rejectTakeover, remove, znode, type ZnodeTree } from "./t
 
 const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
 /** The subdirectories to search. Container images keep `data` and `log` or `datalog` in one volume. */
-const PLACES: readonly string[] = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
+const SUBDIRECTORIES: readonly string[] = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
 const SNAPSHOT_MAX_BYTES = 2 ** 31 - 1;
 const COUNTER_BITS = 32n;
 const OTHER_WAY = "use the files of another server of the ensemble, or start ZooKeeper and omit --zookeeper-data";
@@ -71,10 +71,10 @@ async function listFiles(disk: Disk, directories: readonly string[]): Promise<St
   const files = new Map<string, StoredFile>();
   for (const directory of directories) {
     let count = 0;
-    for (const place of PLACES.map((below) => `${directory.replace(/\/+$/, "")}${below}`)) {
-      for (const { name } of await disk.list(place, (name) => FILE_NAME.test(name))) {
+    for (const candidate of SUBDIRECTORIES.map((below) => `${directory.replace(/\/+$/, "")}${below}`)) {
+      for (const { name } of await disk.list(candidate, (name) => FILE_NAME.test(name))) {
         const [, kind = "", zxid = ""] = FILE_NAME.exec(name) ?? [];
-        files.set(`${place}/${name}`, { path: `${place}/${name}`, kind, zxid: BigInt(`0x${zxid}`) });
+        files.set(`${candidate}/${name}`, { path: `${candidate}/${name}`, kind, zxid: BigInt(`0x${zxid}`) });
         count++;
       }
     }

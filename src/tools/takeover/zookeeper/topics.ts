@@ -2,7 +2,7 @@
 import { statePath, topicPath, TOPICS } from "../../../controller/zookeeper/coordination/paths.js";
 import { NO_UUID, type NodeId, nodeId, uuid } from "../../../platform/base/branded-id-types.js";
 import type { KafkaPartition, KafkaTopic } from "../types.js";
-import { JsonNode, unreadable } from "./parse-znode-json.js";
+import { JsonNode, unreadable } from "./json-node.js";
 import { childrenOf, find, type Znode } from "./tree.js";
 
 const KNOWN: ReadonlySet<string> = new Set([

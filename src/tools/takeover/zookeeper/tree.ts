@@ -36,18 +36,18 @@ export function childrenOf(root: Znode, path: string): (readonly [name: string, 
 
 /** @returns false if the znode already exists, or its parent does not */
 export function insert(root: Znode, path: string, node: Znode): boolean {
-  const { siblings, name } = placeOf(root, path);
+  const { siblings, name } = resolveParent(root, path);
   if (siblings === undefined || siblings.has(name)) return false;
   siblings.set(name, node);
   return true;
 }
 
 export function remove(root: Znode, path: string): void {
-  const { siblings, name } = placeOf(root, path);
+  const { siblings, name } = resolveParent(root, path);
   siblings?.delete(name);
 }
 
-function placeOf(root: Znode, path: string) {
+function resolveParent(root: Znode, path: string) {
   const slash = path.lastIndexOf("/");
   return { siblings: find(root, path.slice(0, slash))?.children, name: path.slice(slash + 1) };
 }

@@ -18,7 +18,7 @@ import {
   type Turn,
 } from "../../../../src/broker/groups/consumer/event-context.js";
 import type { TopicImage } from "../../../../src/controller/metadata/image-interfaces.js";
-import type { CoordinatorRecord } from "../../../../src/broker/shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorRecord } from "../../../../src/broker/shards/coordinator-shard.js";
 import { checkConsumerGroup } from "./check.js";
 
 export const RULES: ConsumerGroupRules = {

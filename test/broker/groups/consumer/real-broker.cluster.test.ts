@@ -1,7 +1,7 @@
 /** A consumer group on a running broker, over TCP, by a hand-written client: topics grow, and the node starts again. */
 import { expect, test } from "vitest";
 import { startCluster } from "../../../../src/node/in-process-cluster.js";
-import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../../../src/platform/host/disk/temporary-directories.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";

@@ -1,7 +1,7 @@
 /** A share group on three running brokers, over TCP: leaders follow what the coordinator does with the group's offsets. */
 import { expect, test } from "vitest";
 import { startCluster } from "../../../../src/node/in-process-cluster.js";
-import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../../src/protocol/wire/messages/00-produce.js";
@@ -17,7 +17,7 @@ import * as Acknowledge from "../../../../src/protocol/wire/messages/79-share-ac
 import * as Describe from "../../../../src/protocol/wire/messages/90-describe-share-group-offsets.js";
 import * as Alter from "../../../../src/protocol/wire/messages/91-alter-share-group-offsets.js";
 import * as Delete from "../../../../src/protocol/wire/messages/92-delete-share-group-offsets.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { withClient } from "../../server/client.js";
 
 const groupId = "g";

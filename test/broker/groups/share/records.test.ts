@@ -1,6 +1,6 @@
 /** The log of a share group that Apache Kafka 4.3.1 wrote: a member joins, gets two partitions, and leaves. */
 import { expect, test } from "vitest";
-import { Changes } from "../../../../src/broker/groups/server-assigned/undoable-change-collector.js";
+import { UndoableChanges } from "../../../../src/broker/groups/server-assigned/undoable-changes.js";
 import { isBlank, newShareGroup } from "../../../../src/broker/groups/share/group.js";
 import { SHARE_KIND } from "../../../../src/broker/groups/share/coordinator-plugin.js";
 import { prefixOf } from "../../../../src/protocol/wire/internal/version-prefix.js";
@@ -35,7 +35,7 @@ test("the group is the same in whatever order compaction has left its records, a
   expect([...group.assignments.values()]).toMatchObject([{ epoch: 3, previousEpoch: 2 }]);
   expect([...(group.statePartitions?.initialized.values() ?? [])]).toMatchObject([{ partitions: [0, 1] }]);
 
-  const changes = new Changes(SHARE_KIND, group);
+  const changes = new UndoableChanges(SHARE_KIND, group);
   for (const change of SHARE_KIND.removalOf(group)) changes.make(change);
   expect(isBlank(group)).toBe(true);
   changes.undo();

@@ -16,7 +16,7 @@ import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
 } from "../../../../src/protocol/wire/messages/89-streams-group-describe.js";
-import type { Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../../src/protocol/wire/message.js";
 import { expectKnownErrors } from "../../server/error-table.js";
 import { NO_AUDIT, requestContext } from "../../server/request-context.js";
 import { GroupSim, named } from "../sim.js";

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionLimits, CompactionTools, PassReport } from "../../../../src/broker/log/compact/types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { MemoryDisk } from "../memory-disk.js";
 import { Incarnation, NOW, SETTINGS, drawsFrom, openLog, readAll, synced, turns } from "../world.js";

@@ -1,6 +1,6 @@
 /** Recovery from a crash during a compaction swap, when the swap file is also corrupt. */
 import { expect, test } from "vitest";
-import { encodeMark } from "../../../../src/broker/log/compact/compacted-offset-checkpoint.js";
+import { encodeMark } from "../../../../src/broker/log/compact/compaction-checkpoint.js";
 import { COMPACTED, segmentName } from "../../../../src/broker/log/files/file-names.js";
 import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js";
 import { MemoryDisk } from "../memory-disk.js";

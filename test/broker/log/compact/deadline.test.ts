@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { CLEANED } from "../../../../src/broker/log/directory/checkpoint-file.js";
 import { epoch } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { MemoryDisk } from "../memory-disk.js";
 import { Incarnation, NOW, openLog, readAll, synced, turns } from "../world.js";
 

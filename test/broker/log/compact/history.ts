@@ -1,6 +1,6 @@
 /** Random histories of a compacted partition, and what must be left of them: transactions that commit and abort, tombstones, every codec, several leader epochs. */
 import { CODECS, readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch, type NewRecord } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type NewRecord } from "../../../../src/protocol/records/build-batch.js";
 import { buildMarker, readControlRecord } from "../../../../src/protocol/records/control-records.js";
 import { readRecords } from "../../../../src/protocol/records/record-reader.js";
 import type { Draw } from "../../../draws.js";

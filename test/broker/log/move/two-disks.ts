@@ -5,10 +5,10 @@ import type { LogSettings, PartitionLog } from "../../../../src/broker/log/parti
 import type { MetadataImage } from "../../../../src/controller/metadata/image-interfaces.js";
 import { PartitionTaskQueues } from "../../../../src/broker/replication/partition-task-queues.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
-import { LogMoves } from "../../../../src/broker/replication/log-directory-move-queue.js";
+import { LogMoveQueue } from "../../../../src/broker/replication/log-move-queue.js";
 import { keyOf, type Replica } from "../../../../src/broker/replication/replica.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import type { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import { NOW, openLog, TOPIC_ID } from "../world.js";
 
@@ -30,9 +30,13 @@ export async function start(world: SimWorld, settings: Partial<LogSettings> = {}
   const image = {
     topic: (name: string) => (name === topic ? { id: TOPIC_ID, partition: () => ({ lastKnownElr: [] }) } : null),
   };
-  const moves = new LogMoves(world, {
+  const moves = new LogMoveQueue(world, {
     directories,
-    replicas: { get: (key) => held.get(key), lanes: new PartitionTaskQueues(world), onLeftBehind: () => undefined },
+    replicas: {
+      get: (key) => held.get(key),
+      taskQueues: new PartitionTaskQueues(world),
+      onLeftBehind: () => undefined,
+    },
     nodeId: options.nodeId,
     settings: { number: () => given.rate },
     image: () => image as unknown as MetadataImage,

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionBacklog } from "../../../../src/broker/log/compact/log-compaction.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { chooseLog } from "../../../../src/broker/replication/compaction/choose-log.js";
 import { IoRate } from "../../../../src/broker/replication/compaction/io-rate.js";
 import { HandCluster } from "../brokers.js";

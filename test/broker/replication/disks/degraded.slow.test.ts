@@ -1,7 +1,7 @@
 /** Brokers that keep running with a slow disk, or behind a firewall: who leads, who is in sync, and what operators see. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { BROKER_PORT } from "../../../../src/testing/simulator/cluster/node.js";
 import { status } from "../../../../src/tools/cluster/status.js";
 import { DiskCluster } from "./stage.js";

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import { SYNC_FAILED, UNSYNCED } from "../../../../src/broker/log/files/file-names.js";
-import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-state-and-placement.js";
+import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-slot.js";
 import { noteFailure } from "../../../../src/broker/replication/disks/fsync-failure-markers.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
 import { hostMaking } from "../../../platform/host/making.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { place, type Candidate } from "../../../../src/broker/replication/disks/directory-state-and-placement.js";
+import { chooseDirectory, type Candidate } from "../../../../src/broker/replication/disks/directory-slot.js";
 
 function spread(count: number, ...disks: readonly Partial<Candidate>[]): readonly number[] {
   const candidates = disks.map((disk) => ({
@@ -9,7 +9,7 @@ function spread(count: number, ...disks: readonly Partial<Candidate>[]): readonl
     isCordoned: false,
     ...disk,
   }));
-  for (let i = 0; i < count; i++) (place(candidates) as { logs: number }).logs++;
+  for (let i = 0; i < count; i++) (chooseDirectory(candidates) as { logs: number }).logs++;
   return candidates.map(({ logs }) => logs);
 }
 

@@ -267,8 +267,8 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
   test("a disk that fails while a log is created on it leaves the registration", async () => {
     await start(1, 1, { "cordoned.log.dirs": "/a" });
     const { directories } = stage.replicas(1);
-    const place = directories.place.bind(directories);
-    directories.place = (name) => place(name).finally(() => (stage.volume(1, "/b").failed = true));
+    const place = directories.assignDirectory.bind(directories);
+    directories.assignDirectory = (name) => place(name).finally(() => (stage.volume(1, "/b").failed = true));
     await stage.create("u", 1, 1);
     await stage.until("it is not registered", () => stage.image.broker(1 as never)?.directories.length === 1);
     await stage.write("u");

@@ -7,7 +7,7 @@ import {
   WINDOW_MS,
   type SlowDisk,
 } from "../../../../src/broker/replication/disks/slow-disk-detection-rules.js";
-import type { PeerReport } from "../../../../src/controller/coordination/peer-health-reports.js";
+import type { PeerReport } from "../../../../src/controller/coordination/peer-reports.js";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { RecentSyncs, SyncTimes } from "../../../../src/platform/world/slow-fsync-tracker.js";
 

@@ -1,7 +1,7 @@
 /** A disk whose fsyncs suddenly take seconds, under steady writes. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { DiskCluster } from "./stage.js";
 
 const IDS = [1, 2, 3];

@@ -5,7 +5,7 @@ import { RepairSources } from "../../../../src/broker/replication/repair/repair-
 import { nodeId, type Epoch } from "../../../../src/platform/base/branded-id-types.js";
 import { writeFileAtomically } from "../../../../src/platform/world/atomic-file.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
 import { status } from "../../../../src/tools/cluster/status.js";
 import { T0, TieredStage } from "../../tier/tiered-stage.js";

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PartitionLog } from "../../../../src/broker/log/partition-log.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { DamagedCluster } from "../damaged-cluster.js";
 
 /** Larger than a sector. */

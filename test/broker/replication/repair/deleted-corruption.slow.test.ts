@@ -128,7 +128,7 @@ test("a follower knows a deleted batch if its log start offset moves just before
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementationOnce(async function (this: LogRepair, source) {
     const isRestored = await this.restoreSnapshot(source);
-    await this.parts.lane.run(() => this.parts.logStart.raise(third));
+    await this.parts.taskQueue.run(() => this.parts.logStart.raise(third));
     return isRestored;
   });
   stage.cluster.node(2).start();

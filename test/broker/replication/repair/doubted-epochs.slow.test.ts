@@ -1,11 +1,11 @@
 /** A batch with a valid checksum is not lost because its leader epoch, which no checksum covers, is in doubt. */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { encodeMark } from "../../../../src/broker/log/compact/compacted-offset-checkpoint.js";
+import { encodeMark } from "../../../../src/broker/log/compact/compaction-checkpoint.js";
 import { COMPACTED } from "../../../../src/broker/log/files/file-names.js";
 import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { DamagedCluster } from "../damaged-cluster.js";
 
 const VALUES = ["a", "b", "c", "d", "e", "f"].map((letter) => letter.repeat(200));

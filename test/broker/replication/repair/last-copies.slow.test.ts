@@ -7,7 +7,7 @@ import { alterPartitionReassignments } from "../../../../src/client/admin/reassi
 import { offset } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
 import { DamagedCluster } from "../damaged-cluster.js";
 

@@ -4,8 +4,8 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { FIELD_AT } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
-import type { FileContent } from "../../../../src/testing/sim-host/file-page-cache.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
+import type { FileContent } from "../../../../src/testing/sim-host/file-content.js";
 import { DamagedCluster } from "../damaged-cluster.js";
 
 const SEGMENT = "/data/t-0/00000000000000000000.log";

@@ -1,12 +1,12 @@
 /** Replicas repair each other, in a whole cluster in simulated time. */
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { BrokerSession } from "../../../../src/controller/coordination/broker-session-client.js";
+import { BrokerSessionClient } from "../../../../src/controller/coordination/broker-session-client.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { electLeaders } from "../../../../src/tools/reassign/elect-leaders.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { HEADER_BYTES, splitBatches } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { offset } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import { DamagedCluster } from "../damaged-cluster.js";
@@ -260,7 +260,7 @@ test("a missing segment of a compacted log is noticed, and the log is fetched ag
 test("a follower discards no records before its report is committed, because it may be joining the ISR", async () => {
   const { b, ids } = await written([["cleanup.policy", "compact"]], 1024, {}, "key");
   await stage.until("the follower has compacted", () => (replicaOn(b)?.log.compactedTo ?? 0) > 0);
-  const reporting = vi.spyOn(BrokerSession.prototype, "isReportingLoss", "get").mockReturnValue(true);
+  const reporting = vi.spyOn(BrokerSessionClient.prototype, "isReportingLoss", "get").mockReturnValue(true);
   onTestFinished(() => reporting.mockRestore());
   await whileStopped(b, () => remove(b, 2));
   await stage.until("it wants to fetch again", () => replicaOn(b)?.isRefetching);

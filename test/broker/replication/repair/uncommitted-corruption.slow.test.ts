@@ -1,6 +1,6 @@
 /** A leader whose ISR is below min.insync.replicas has a corrupt batch that no other replica supplies. */
 import { afterEach, expect, test } from "vitest";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { DamagedCluster } from "../damaged-cluster.js";
 

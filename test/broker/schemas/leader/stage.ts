@@ -1,10 +1,10 @@
 /** A registry's leader on a log in memory, with a clock that the test moves and a schema language of a few lines. */
 import { MemoryBudget } from "../../../../src/platform/world/memory-budget.js";
-import { Slices } from "../../../../src/platform/world/time-slices.js";
+import { TimeSlices } from "../../../../src/platform/world/time-slices.js";
 import { createRegistryLeader } from "../../../../src/broker/schemas/leader.js";
 import { schemaJobOf } from "../../../../src/broker/schemas/parsing/parse-compare-worker-job.js";
 import type { RegistryLeader, RegistryLog, Rights } from "../../../../src/broker/schemas/registry-interfaces.js";
-import type { OwnWorker, World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { OwnWorker, World } from "../../../../src/platform/world/world.js";
 import {
   SchemaError,
   type SchemaFormat,
@@ -152,7 +152,7 @@ export class RegistryStage {
       worker: () => this.#worker(),
       own: () => undefined,
       memoryBudget: this.memoryBudget,
-      slices: new Slices(
+      slices: new TimeSlices(
         { nowMs: () => 0, yield: () => new Promise((resolve) => setImmediate(resolve)) },
         () => undefined,
       ),

@@ -7,7 +7,7 @@ import { settingValues } from "../../../../src/broker/server/audit/config-rules.
 import { merged } from "../../../../src/broker/server/audit/partition-changes.js";
 import { openLog } from "../../../../src/platform/host/logging/logger.js";
 import type { Clock } from "../../../../src/platform/world/clock.js";
-import { EventRing, RING_LIMITS } from "../../../../src/platform/world/recent-events-buffer.js";
+import { EventRing, RING_LIMITS } from "../../../../src/platform/world/event-ring.js";
 import { API_NAMES } from "../../../../src/protocol/wire/supported-apis.js";
 
 test("every API is classified, and those named after a change have a rule", () => {

@@ -2,9 +2,9 @@
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
-import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import type { AnyApi } from "../../../../src/broker/server/audit/rule-types.js";
-import type { Input } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Input } from "../../../../src/protocol/wire/message.js";
 import { messagesOf, type Messages } from "../../../../src/protocol/wire/supported-apis.js";
 import { startTestCluster } from "../../../../src/testing/kit/test-cluster.js";
 import type { TestCluster } from "../../../../src/testing/kit/types.js";

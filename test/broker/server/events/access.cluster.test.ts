@@ -1,7 +1,7 @@
 /** Who sees which events, in a cluster of `kontiki/testing` with logins and rules. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
-import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../../../src/protocol/wire/messages/30-create-acls.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../../../src/protocol/security/acl/operation-and-resource-codes.js";
 import { startTestCluster } from "../../../../src/testing/kit/test-cluster.js";

@@ -1,7 +1,7 @@
 /** After each fault, any broker that runs tells what happened and why. */
 import { expect } from "vitest";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
-import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { eventText, missingTexts } from "../../../../src/tools/events/event-text.js";
 import { BROKER_PORT } from "../../../../src/testing/simulator/cluster/node.js";
 import type { EventFilter } from "../../../../src/platform/base/cluster-event-types.js";

@@ -1,11 +1,11 @@
 /** Many clients ask for events at once. Reading full rings takes tens of milliseconds, and the node has heartbeats to answer meanwhile. */
 import { expect, onTestFinished, test } from "vitest";
-import { ClusterEvents, type ClusterEventsParts } from "../../../../src/broker/server/events/collect-from-all-nodes.js";
+import { ClusterEvents, type ClusterEventsParts } from "../../../../src/broker/server/events/cluster-events.js";
 import { serveEvents } from "../../../../src/broker/server/events/controller-events-rpc.js";
 import { encodeCall } from "../../../../src/controller/coordination/calls/envelope.js";
-import { EventRing } from "../../../../src/platform/world/recent-events-buffer.js";
+import { EventRing } from "../../../../src/platform/world/event-ring.js";
 import type { RpcStream } from "../../../../src/platform/world/rpc.js";
-import type { World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../../src/platform/world/world.js";
 
 const QUERY = { topic: null, partition: -1, node: -1, ofNodes: true, ofPartitions: true, sinceMs: 0, limit: 2_000 };
 const READ_MS = 50;

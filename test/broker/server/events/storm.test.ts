@@ -4,7 +4,7 @@ import { merge } from "../../../../src/broker/server/events/merge.js";
 import { select, type EventQuery } from "../../../../src/broker/server/events/filter-by-query.js";
 import { eventText, partitionsText } from "../../../../src/tools/events/event-text.js";
 import type { ClusterEvent } from "../../../../src/platform/base/cluster-event-types.js";
-import { EventRing, RING_LIMITS } from "../../../../src/platform/world/recent-events-buffer.js";
+import { EventRing, RING_LIMITS } from "../../../../src/platform/world/event-ring.js";
 
 const ALL: EventQuery = {
   topic: null,

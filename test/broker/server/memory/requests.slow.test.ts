@@ -1,9 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CONNECTION_BYTES, SPARE_SLOTS } from "../../../../src/broker/server/memory/connection-slots.js";
-import {
-  type AccountOwner,
-  RequestAccount,
-} from "../../../../src/broker/server/memory/connection-request-accounting.js";
+import { type AccountOwner, RequestAccount } from "../../../../src/broker/server/memory/request-account.js";
 import { type Client, LIMIT, MB, produceFrame, range, smallBroker, type SmallBroker } from "./small-broker.js";
 
 const BATCH = 200_000;

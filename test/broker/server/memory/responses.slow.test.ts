@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { isIntact } from "../../../../src/protocol/records/batch.js";
-import { STALLED_MS } from "../../../../src/broker/server/memory/shared-connection-memory-pool.js";
+import { STALLED_MS } from "../../../../src/broker/server/memory/client-memory.js";
 import { type Client, LIMIT, MB, range, smallBroker, type SmallBroker } from "./small-broker.js";
 
 const BATCH = 200_000;

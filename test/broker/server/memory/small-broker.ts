@@ -2,17 +2,17 @@
 import { expect } from "vitest";
 import { ALLOW_ALL } from "../../../../src/broker/server/authorizer.js";
 import { BrokerListener } from "../../../../src/broker/server/broker-listener.js";
-import { ClientMemory } from "../../../../src/broker/server/memory/shared-connection-memory-pool.js";
+import { ClientMemory } from "../../../../src/broker/server/memory/client-memory.js";
 import { RequestTimes } from "../../../../src/broker/server/request-latency-histograms.js";
 import type { BrokerServices } from "../../../../src/broker/server/api-handler-dependencies.js";
 import { BufferPool } from "../../../../src/platform/base/buffer-pool.js";
 import type { Connection } from "../../../../src/platform/world/network.js";
-import type { World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../../src/platform/world/world.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../../src/protocol/wire/frame.js";
 import { ProduceRequest, ProduceResponse } from "../../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../../src/protocol/wire/messages/01-fetch.js";
 import { MetadataRequest, MetadataResponse } from "../../../../src/protocol/wire/messages/03-metadata.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "../../replication/brokers.js";
 
 export const MB = 1_000_000;

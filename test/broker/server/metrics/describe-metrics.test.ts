@@ -1,6 +1,6 @@
 /** What DescribeMetrics lets a client see of a node's metrics. */
 import { expect, test } from "vitest";
-import { Slices } from "../../../../src/platform/world/time-slices.js";
+import { TimeSlices } from "../../../../src/platform/world/time-slices.js";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { metricsFor } from "../../../../src/broker/server/metrics/describe-metrics.js";
 import type { Metric } from "../../../../src/broker/server/metrics/build-and-metrics-types.js";
@@ -13,7 +13,7 @@ const metric = (name: string, ...rows: readonly (readonly [Labels, number])[]): 
 async function described(metrics: readonly Metric[], rights: (right: string) => boolean, seriesMax = 10) {
   const report = { version: "1", runtime: "v1", system: "", cores: 1, memoryMb: 1, metrics };
   const reports = { own: () => Promise.resolve(report), ofController: () => Promise.resolve("none") };
-  const slices = new Slices({ nowMs: () => 0, yield: () => Promise.resolve() }, () => undefined);
+  const slices = new TimeSlices({ nowMs: () => 0, yield: () => Promise.resolve() }, () => undefined);
   const services = { nodeId: nodeId(1), reporting: { reports }, world: { slices } };
   const may = (...words: readonly string[]) => rights(words.join(" "));
   return (await metricsFor(services, { nodeId: -1, seriesMax }, { may, could: may })).body;

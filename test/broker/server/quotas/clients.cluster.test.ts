@@ -6,7 +6,7 @@ import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../../src/node/in-process-cluster.js";
 import { NO_UUID } from "../../../../src/platform/base/branded-id-types.js";
-import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { listTopicOffsets } from "../../../../src/client/admin/list-offsets.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../../src/protocol/wire/messages/00-produce.js";
@@ -21,7 +21,7 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from "../../../../src/protocol/wire/messages/49-alter-client-quotas.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { createTopics, portOf, withClient } from "../client.js";
 
 const WINDOW_MS = 1_000;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BrokerSettings } from "../../../../src/broker/server/broker-settings-view.js";
+import { BrokerSettings } from "../../../../src/broker/server/broker-settings.js";
 import {
   IGNORE_DYNAMIC,
   recoverableLimits,

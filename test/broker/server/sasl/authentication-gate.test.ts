@@ -1,7 +1,7 @@
 /** What a client may ask on a listener with SASL, and when: before it has authenticated, with a session, after it, and while it renews it. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { AuthenticationCounts } from "../../../../src/broker/server/sasl/authentication-counts.js";
-import { Gate, PROOF_MS } from "../../../../src/broker/server/sasl/authentication-gate.js";
+import { AuthenticationGate, PROOF_MS } from "../../../../src/broker/server/sasl/authentication-gate.js";
 import { NOTHING, reject, type Exchange } from "../../../../src/protocol/security/sasl/server-mechanism-interface.js";
 import type { Clock, Timer } from "../../../../src/platform/world/clock.js";
 
@@ -40,7 +40,7 @@ function named(untilMs: (text: string) => number | null): Exchange {
         return { do: "challenge", token: NOTHING, lost: { user: null, reason: "the token has expired" } };
       return { do: "accept", user, token: NOTHING, untilMs: untilMs(lifeMs) };
     },
-    judged: () => reject("no check is pending"),
+    onVerified: () => reject("no check is pending"),
   };
 }
 
@@ -53,8 +53,8 @@ beforeEach(() => {
   events = [];
 });
 
-function gate({ maxReauthMs = 0 } = {}): Gate {
-  return new Gate({
+function gate({ maxReauthMs = 0 } = {}): AuthenticationGate {
+  return new AuthenticationGate({
     clock: clock as unknown as Clock,
     protocol: "SASL_PLAINTEXT",
     serving: {
@@ -79,13 +79,13 @@ function gate({ maxReauthMs = 0 } = {}): Gate {
   });
 }
 
-async function authenticate(at: Gate, text: string) {
+async function authenticate(at: AuthenticationGate, text: string) {
   const shaken = await at.handshake("PLAIN", 1);
   expect(shaken).toMatchObject({ error: "NONE", isLast: false });
   return (await at.authenticate(Buffer.from(text))) ?? expect.fail("dropped");
 }
 
-const served = (at: Gate) =>
+const served = (at: AuthenticationGate) =>
   [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE].filter((key) => at.checkRequest(key ?? -1) === null);
 
 test("only two APIs are served before the handshake, then only a SASL token, and all APIs after authentication", async () => {
@@ -175,7 +175,7 @@ describe("a session", () => {
     expect(counts.expired).toBe(3);
     expect(await authenticate(at, "alice")).toMatchObject({ error: "NONE", lifetimeMs: 5_000 });
     expect(at.checkRequest(PRODUCE ?? 0)).toBeNull();
-    expect(counts).toMatchObject({ succeeded: 1, succeededAnew: 1, failed: 0 });
+    expect(counts).toMatchObject({ succeeded: 1, succeededReauthentications: 1, failed: 0 });
   });
 
   test("is renewed by the same user, with the same mechanism, or ends", async () => {
@@ -191,7 +191,7 @@ describe("a session", () => {
     expect(await otherwise.handshake("SCRAM-SHA-256", 1)).toMatchObject({ error: "NONE" });
     expect(await otherwise.authenticate(Buffer.from("alice"))).toBeNull();
     expect(events.filter((one) => one.startsWith("opened"))).toEqual(["opened alice", "opened alice"]);
-    expect(counts).toMatchObject({ succeeded: 2, succeededAnew: 0, failedAnew: 2 });
+    expect(counts).toMatchObject({ succeeded: 2, succeededReauthentications: 0, failedReauthentications: 2 });
   });
 
   test("is not renewed twice within a second, nor if it never expires", async () => {

@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { PasswordChecks } from "../../../../src/broker/server/sasl/password-checks.js";
 import { passwordJob } from "../../../../src/protocol/security/sasl/password-hashing-job.js";
 import { credentialOf, saltPassword } from "../../../../src/protocol/security/scram.js";
-import type { OwnWorker, World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { OwnWorker, World } from "../../../../src/platform/world/world.js";
 
 const SALTED = { salt: Buffer.from("salt"), iterations: 4096 };
 const saltedPassword = saltPassword("SCRAM-SHA-256", "secret", SALTED);

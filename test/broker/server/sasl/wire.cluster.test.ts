@@ -12,7 +12,7 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from "../../../../src/protocol/wire/messages/36-sasl-authenticate.js";
-import type { Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../../src/protocol/wire/message.js";
 import { framesOf } from "./frames.js";
 import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl-cluster.js";
 

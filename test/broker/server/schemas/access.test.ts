@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { AuditLog } from "../../../../src/broker/server/denied-request-audit-log.js";
+import type { AuditLog } from "../../../../src/broker/server/audit-log.js";
 import { neededRight, RegistryAccess } from "../../../../src/broker/server/schemas/access.js";
 
 test.each([

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
 import { oversized } from "../../../../src/broker/server/schemas/tunneled-rest-request-handler.js";
-import { purposeOf } from "../../../../src/broker/server/schemas/inter-broker-registry-client.js";
+import { purposeOf } from "../../../../src/broker/server/schemas/peer-registry.js";
 
 test.each([
   ["GET", "/schemas/ids/1", "schemas"],

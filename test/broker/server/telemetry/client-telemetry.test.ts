@@ -5,14 +5,14 @@ import { ClientTelemetry, INSTANCES_MAX } from "../../../../src/broker/server/te
 import { BROKER_LIMITS, CLIENT_LIMITS, PushedSeries } from "../../../../src/broker/server/telemetry/pushed-series.js";
 import { wrongMatch, type ClientIdentity } from "../../../../src/broker/server/telemetry/subscriptions.js";
 import type { Coordination } from "../../../../src/controller/coordination/broker-facing-interface.js";
-import { HostMeter } from "../../../../src/platform/host/metrics/scrape-collector.js";
+import { HostMeter } from "../../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../../src/platform/host/metrics/prometheus.js";
 import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import type { ImageChanges } from "../../../../src/controller/metadata/image-interfaces.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import type { PushTelemetryRequest } from "../../../../src/protocol/wire/messages/72-push-telemetry.js";
 import { codecName, compress, initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
-import type { World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../../src/platform/world/world.js";
 import { drawsFrom } from "../../../draws.js";
 import { parseScrape } from "../../../node/metrics/prometheus.js";
 import { otlp, type Written } from "./otlp-writer.js";

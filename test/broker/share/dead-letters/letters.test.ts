@@ -1,11 +1,11 @@
 /** The parts of the writer that need no cluster. */
 import { expect, test } from "vitest";
 import { NO_UUID } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { readRecords } from "../../../../src/protocol/records/record-reader.js";
 import type { DeadRecords } from "../../../../src/broker/share/dead-letters/dead-letters.js";
 import { fillBatch, type SourceReplicas } from "../../../../src/broker/share/dead-letters/fill-batch.js";
-import { LetterBatch } from "../../../../src/broker/share/dead-letters/record-builder.js";
+import { DeadLetterBatch } from "../../../../src/broker/share/dead-letters/dead-letter-batch.js";
 import { LetterMetrics } from "../../../../src/broker/share/dead-letters/letter-metrics.js";
 import { LetterQueue } from "../../../../src/broker/share/dead-letters/letter-queue.js";
 import { scrapeOf } from "../../../node/metrics/prometheus.js";
@@ -22,7 +22,7 @@ const dead = (firstOffset: number, lastOffset: number): DeadRecords => ({
   reason: null,
 });
 const batchOf = (maxBytes: number) =>
-  new LetterBatch(ORIGIN, { copies: true, maxBytes, maxLetters: Infinity, wallMs: 1 });
+  new DeadLetterBatch(ORIGIN, { copies: true, maxBytes, maxLetters: Infinity, wallMs: 1 });
 
 /** Starts at 10. In each ten offsets: records at 0 to 8, without 4, which is compacted, and a marker at 9. One batch a fetch. */
 const SOURCE = {

@@ -7,7 +7,7 @@ import { prefixOf, SHARE_STATE_KEYS } from "../../../../src/protocol/wire/intern
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { readRecords } from "../../../../src/protocol/records/record-reader.js";
 import { replayBatch } from "../../../../src/broker/shards/replay-coordinator-batch.js";
-import type { CoordinatorShard } from "../../../../src/broker/shards/coordinator-state-machine-interfaces.js";
+import type { CoordinatorShard } from "../../../../src/broker/shards/coordinator-shard.js";
 import type { Change } from "../../../../src/broker/share/state/state-transitions.js";
 import { StateLoader } from "../../../../src/broker/share/state/state-loader.js";
 import {

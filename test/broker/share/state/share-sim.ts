@@ -1,6 +1,6 @@
 /** Three nodes in simulated time, with direct access to their persisters, and the few requests that a share consumer needs. */
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
-import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../../src/client/cluster/errors.js";
 import { ClusterClient, withCoordinator } from "../../../../src/client/cluster/cluster-client.js";
 import { PartitionClient } from "../../../../src/tools/dead-letters/partition-client.js";
@@ -8,8 +8,8 @@ import { messagesOf, type ApiName, type Messages } from "../../../../src/protoco
 import { SHARE_STATE_TOPIC } from "../../../../src/controller/metadata/topic-name.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import { coordinatorPartition } from "../../../../src/protocol/wire/partitioning-hashes.js";
-import type { Infer, Input, Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
-import type { NewRecord } from "../../../../src/protocol/records/batch-builder.js";
+import type { Infer, Input, Message } from "../../../../src/protocol/wire/message.js";
+import type { NewRecord } from "../../../../src/protocol/records/build-batch.js";
 import type { RecordView } from "../../../../src/protocol/records/record-reader.js";
 import type { SharePartitionKey } from "../../../../src/broker/share/persister.js";
 import { keyText } from "../../../../src/broker/share/state/share-state.js";

@@ -100,7 +100,7 @@ test("with a short lease, a broker that was late is still a suspect before it is
       leaseMs: 2_000,
       voteMs: VOTE_MS,
       voteSilentMs: () => nowMs,
-    }).verdict;
+    }).liveness;
   expect([1_300, 1_400, 2_000].map(verdictAt)).toEqual(["alive", "suspect", "fenced"]);
 });
 
@@ -113,7 +113,7 @@ test("for a new controller, the time before its election counts only as far as t
       leaseMs: 2_000,
       voteMs: VOTE_MS,
       voteSilentMs: () => voteSilentMs,
-    }).verdict;
+    }).liveness;
   expect([199, 200].map((nowMs) => verdictOf(nowMs, PATIENCE_MS))).toEqual(["alive", "suspect"]);
   expect([0, PATIENCE_MS - 1, null].map((silentMs) => verdictOf(1_900, silentMs))).toEqual(["alive", "alive", "alive"]);
 });

@@ -1,7 +1,7 @@
 /** The client against a scripted ensemble, in simulated time. What a real one does is in test/controller/zookeeper/conformance.ts. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import { type ZkResult, connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import type { ZkState, ZooKeeperConfig } from "../../../../src/controller/zookeeper/client/session.js";
 import { OPCODES, type WatchEvent } from "../../../../src/controller/zookeeper/wire/messages.js";

@@ -3,7 +3,7 @@
  * It keeps no tree: a node's data is its path, and each write is a transaction.
  */
 import type { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import type { Connection } from "../../../../src/platform/world/network.js";
 import { FrameSplitter } from "../../../../src/protocol/wire/frame.js";
 import { JuteReader, JuteWriter } from "../../../../src/controller/zookeeper/wire/jute.js";

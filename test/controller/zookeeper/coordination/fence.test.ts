@@ -4,7 +4,7 @@ import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import { claimControl } from "../../../../src/controller/zookeeper/coordination/election.js";
 import { CONTROLLER, OWN } from "../../../../src/controller/zookeeper/coordination/paths.js";
-import { ZnodeLog } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
+import { ZnodeLog } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
 import { TreeClient } from "../tree-client.js";
 
 async function elected(client: TreeClient, id: number) {

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { resumeInterrupted } from "../../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { START } from "../../../../src/controller/coordination/decide/partition-change.js";
-import { ChangeLog, changesBetween } from "../../../../src/controller/metadata/image-diff.js";
+import { ChangeLog, changesBetween } from "../../../../src/controller/metadata/change-log.js";
 import { checkImage } from "../../../../src/controller/metadata/image-invariants.js";
 import type { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
 import { replicationFactor } from "../../../../src/controller/metadata/image-interfaces.js";
@@ -21,7 +21,7 @@ import {
   create,
   transactionsOf,
 } from "../../../../src/controller/zookeeper/coordination/metadata-diff-to-transactions.js";
-import type { Fence } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
+import type { Fence } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
 import type { Change } from "../../../../src/controller/zookeeper/wire/messages.js";
 import { RandomRun } from "../../coordination/random-run.js";
 import { TreeClient } from "../tree-client.js";

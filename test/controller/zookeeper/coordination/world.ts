@@ -2,9 +2,9 @@
 import { nodeId, uuid, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { BROKER_SETTINGS } from "../../../../src/controller/metadata/broker-settings.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
-import type { BrokerSession } from "../../../../src/controller/coordination/broker-session-client.js";
+import type { BrokerSessionClient } from "../../../../src/controller/coordination/broker-session-client.js";
 import {
   zookeeperSession,
   type ZooKeeperMembership,
@@ -20,7 +20,7 @@ export interface TestBroker {
   readonly id: NodeId;
   readonly name: string;
   readonly world: SimWorld;
-  readonly coordination: BrokerSession<ZooKeeperMembership>;
+  readonly coordination: BrokerSessionClient<ZooKeeperMembership>;
 }
 
 export class TestEnsemble {

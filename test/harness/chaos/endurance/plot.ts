@@ -1,7 +1,7 @@
 /** Draws the samples of an endurance run as SVG, with one panel per quantity. */
 import { linear, logarithmic, type Scale } from "../../../../src/console/drawings/scale.js";
 import { box, line, shape, type Shapes, text } from "../../../../src/console/drawings/svg.js";
-import { markup } from "../../../../src/testing/lab/compare/report/html-template-tag.js";
+import { markup } from "../../../../src/testing/lab/compare/report/markup.js";
 import { QUANTITIES, type Quantity, type Sample } from "./trends.js";
 
 export interface Period {

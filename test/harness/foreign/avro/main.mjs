@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { AVRO } from "../../../../dist/protocol/schemas/avro/schema-format-adapter.js";
 import { SchemaError } from "../../../../dist/protocol/schemas/schema-format-interface.js";
-import { parseJson, printJson, sortJsonKeys } from "../../../../dist/protocol/schemas/lossless-json.js";
+import { parseJson, printJson, sortJsonKeys } from "../../../../dist/protocol/schemas/parse-json.js";
 import { randomOf } from "../share/compare/random.mjs";
 import { pairOf } from "./pairs.mjs";
 import { recordOf } from "./records.mjs";

@@ -1,5 +1,5 @@
 /** One broker of a comparison, and members of streams groups that say what they are told to. Answers are reduced to what both brokers have to agree on. */
-import { KafkaClient } from "../../../../dist/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../dist/client/cluster/kafka-client.js";
 import { openLog } from "../../../../dist/platform/host/logging/logger.js";
 import { NO_RPC } from "../../../../dist/platform/host/rpc/no-rpc.js";
 import { makeWorld } from "../../../../dist/platform/host/create-real-world.js";

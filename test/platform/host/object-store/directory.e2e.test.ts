@@ -9,7 +9,7 @@ import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from
 import { startCluster } from "../../../../src/index.js";
 import { locationProblem } from "../../../../src/platform/host/object-store/location.js";
 import * as source from "../../../../src/platform/host/object-store/open.js";
-import { HostLifetime } from "../../../../src/platform/host/process/async-halt-guard.js";
+import { HostLifetime } from "../../../../src/platform/host/process/host-lifetime.js";
 import { buildHost } from "../built.js";
 import { allKeys, objectStoreContract } from "./contract.js";
 

@@ -1,5 +1,5 @@
 /** Writes docs/reference/commands.md from the definitions that `kontiki --help` shows. */
-import { Command, Option } from "../../../../src/cli/shared-command-helpers.js";
+import { Command, Option } from "../../../../src/cli/command.js";
 import { makeProgram } from "../../../../src/cli/program.js";
 import { code, fenced, linkTo, page, plain, table } from "./markdown.js";
 

@@ -1,7 +1,7 @@
 import { Ajv } from "ajv";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { expect, test } from "vitest";
-import { parseJson } from "../../../../src/protocol/schemas/lossless-json.js";
+import { parseJson } from "../../../../src/protocol/schemas/parse-json.js";
 import { JSON_SCHEMA } from "../../../../src/protocol/schemas/json/json-schema.js";
 import { validatorOf } from "../../../../src/protocol/schemas/json/validate-value.js";
 import { type Draw, drawsFrom } from "../../../draws.js";

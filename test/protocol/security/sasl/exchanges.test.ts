@@ -1,9 +1,9 @@
 /** What each mechanism's server side makes of a client's messages, right and wrong ones. */
 import { describe, expect, test } from "vitest";
 import { decoyCredential } from "../../../../src/protocol/security/sasl/credential-lookup.js";
-import { BearerExchange } from "../../../../src/protocol/security/sasl/oauthbearer.js";
+import { BearerExchange } from "../../../../src/protocol/security/sasl/bearer-exchange.js";
 import { PlainExchange } from "../../../../src/protocol/security/sasl/plain.js";
-import { ScramExchange } from "../../../../src/protocol/security/sasl/scram-server.js";
+import { ScramExchange } from "../../../../src/protocol/security/sasl/scram-exchange.js";
 import type { Step } from "../../../../src/protocol/security/sasl/server-mechanism-interface.js";
 import { clientProof, credentialOf, saltPassword } from "../../../../src/protocol/security/scram.js";
 
@@ -45,7 +45,7 @@ describe("PLAIN", () => {
   test("who knows a password acts for himself alone", () => {
     const exchange = new PlainExchange();
     exchange.take(Buffer.from("bob\0alice\0secret"));
-    expect(told(exchange.judged({ ok: true, user: "alice", untilMs: null }))).toBe(
+    expect(told(exchange.onVerified({ ok: true, user: "alice", untilMs: null }))).toBe(
       "refuse alice: authorization id differs from the user",
     );
   });
@@ -53,7 +53,7 @@ describe("PLAIN", () => {
   test("a wrong password and a user that does not exist sound alike", () => {
     const exchange = new PlainExchange();
     exchange.take(Buffer.from("\0alice\0secret"));
-    expect(exchange.judged({ ok: false, reason: "wrong" })).toMatchObject({
+    expect(exchange.onVerified({ ok: false, reason: "wrong" })).toMatchObject({
       do: "refuse",
       user: "alice",
       clientMessage: "Authentication failed: Invalid username or password",
@@ -159,7 +159,7 @@ describe("OAUTHBEARER", () => {
   test("a client hears that its token is refused, and confirms it", () => {
     const exchange = new BearerExchange();
     exchange.take(Buffer.from("n,,\x01auth=Bearer a.b.c\x01\x01"));
-    expect(told(exchange.judged({ ok: false, reason: "expired" }))).toBe('challenge {"status":"invalid_token"}');
+    expect(told(exchange.onVerified({ ok: false, reason: "expired" }))).toBe('challenge {"status":"invalid_token"}');
     expect(exchange.take(Buffer.from("\x01"))).toMatchObject({
       do: "refuse",
       reason: "expired",
@@ -171,7 +171,7 @@ describe("OAUTHBEARER", () => {
     const judged = (id: string) => {
       const exchange = new BearerExchange();
       exchange.take(Buffer.from(`n,a=${id},\x01auth=Bearer a.b.c\x01\x01`));
-      return told(exchange.judged({ ok: true, user: "alice", untilMs: 1 }));
+      return told(exchange.onVerified({ ok: true, user: "alice", untilMs: 1 }));
     };
     expect(judged("alice")).toBe("accept alice ");
     expect(judged("root")).toBe("refuse alice: authorization id differs from the user");

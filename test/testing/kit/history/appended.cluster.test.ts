@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { openQueue } from "../../../../src/queue.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,

@@ -2,7 +2,7 @@
 import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { vi } from "vitest";
 import type { TestCluster } from "../../../../src/testing.js";
-import { Recording } from "../../../../src/testing/kit/client-history-collector.js";
+import { HistoryCollector } from "../../../../src/testing/kit/history-collector.js";
 import type { Evidence } from "../../../../src/testing/kit/recorded-traffic-types.js";
 import { until as pollUntil } from "../../../wait.mjs";
 
@@ -36,7 +36,7 @@ export const until = (isDone: () => boolean | Promise<boolean>) => pollUntil(10_
 
 /** What `history()` is made of. */
 export async function evidenceOf(kafka: TestCluster): Promise<Evidence> {
-  const spy = vi.spyOn(Recording.prototype, "evidence");
+  const spy = vi.spyOn(HistoryCollector.prototype, "evidence");
   await kafka.history();
   const evidence = (await spy.mock.results[0]?.value) as Evidence;
   spy.mockRestore();

@@ -3,7 +3,7 @@ import { Admin, Consumer } from "@platformatic/kafka";
 import { beforeAll, expect, test } from "vitest";
 import { ERROR_CODES } from "../../../../src/protocol/wire/errors.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
-import { RULES } from "../../../../src/testing/simulator/oracle/client-history-checker.js";
+import { RULES } from "../../../../src/testing/simulator/oracle/oracle.js";
 import { startTestCluster, type TestCluster } from "../../../../src/testing.js";
 import type { Evidence } from "../../../../src/testing/kit/recorded-traffic-types.js";
 import { LEFT_OUT, verifyHistory } from "../../../../src/testing/kit/history/build-and-verify.js";

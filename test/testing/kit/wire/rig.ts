@@ -8,8 +8,8 @@ import {
   encodeResponseFrame,
   FrameSplitter,
 } from "../../../../src/protocol/wire/frame.js";
-import type { Infer, Input } from "../../../../src/protocol/wire/message-declaration-dsl.js";
-import { Wire } from "../../../../src/testing/kit/wire/fault-injection-proxy.js";
+import type { Infer, Input } from "../../../../src/protocol/wire/message.js";
+import { FaultProxy } from "../../../../src/testing/kit/wire/fault-proxy.js";
 import type { Clock } from "../../../../src/platform/world/clock.js";
 import type { Connection, ConnectionEnd } from "../../../../src/platform/world/network.js";
 
@@ -93,7 +93,7 @@ export class Line {
   #id = 0;
 
   constructor(
-    wire: Wire,
+    wire: FaultProxy,
     broker: number,
     private readonly clientId: string,
   ) {
@@ -163,7 +163,7 @@ export class Line {
 export function rig() {
   const clock = new HandClock();
   const topicName = (id: string) => Object.entries(IDS).find(([, one]) => one === id)?.[0] ?? null;
-  const wire = new Wire({ clock, brokers: 3, topicName });
+  const wire = new FaultProxy({ clock, brokers: 3, topicName });
   const connect = (broker = 1, clientId = "app") => new Line(wire, broker, clientId);
   return { clock, wire, connect, line: connect() };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Recording } from "../../../../src/testing/kit/wire/traffic-recorder.js";
+import { TrafficRecorder } from "../../../../src/testing/kit/wire/traffic-recorder.js";
 import { produce, rig } from "./rig.js";
 
 test("an exchange has both frames and their times; logins are left out", () => {
@@ -48,7 +48,7 @@ test.each([
   { bytes: 20, count: 9 },
   { bytes: 99, count: 2 },
 ])("beyond %j the history is refused, until it begins anew", (limits) => {
-  const recording = new Recording({ ...limits, sweepCount: 9 });
+  const recording = new TrafficRecorder({ ...limits, sweepCount: 9 });
   const times = { sentMs: 0, endedMs: 0, isForwarded: true, isInjected: false };
   const add = () =>
     recording.add("Produce", {

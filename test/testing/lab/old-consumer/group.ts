@@ -1,6 +1,6 @@
 /** Old consumers in simulated time, each on a machine of its own, with a ZooKeeper server of ours. It records commits, and when a member learned that its session had expired. */
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
-import type { Ownerships } from "../../../../src/testing/lab/old-consumer/partition-ownership-history.js";
+import type { OwnershipHistory } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 import {
   ATTEMPTS_MAX,
   createNodes,
@@ -8,8 +8,8 @@ import {
   ZooKeeperMember,
 } from "../../../../src/testing/lab/old-consumer/zookeeper-group.js";
 import { LiveSimulation } from "../../sim-host/live-simulation.js";
-import type { LinkFaults } from "../../../../src/testing/sim-host/network-links.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { LinkFaults } from "../../../../src/testing/sim-host/network-link.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../../src/controller/zookeeper/client/session.js";
 import { startZooKeeperServer } from "../../../../src/controller/zookeeper/server/server.js";
@@ -68,7 +68,7 @@ export class SimGroup {
     return this.#judge.clock.nowMs();
   }
 
-  get ownerships(): Ownerships {
+  get ownerships(): OwnershipHistory {
     return this.group.ownerships;
   }
 

@@ -1,6 +1,6 @@
 /** Both ways through the same events, in simulated time: what is counted, and what differs by design. */
 import { expect, test } from "vitest";
-import { CoordinatedGroup } from "../../../../src/testing/lab/old-consumer/broker-coordinated-group.js";
+import { CoordinatedGroup } from "../../../../src/testing/lab/old-consumer/coordinated-group.js";
 import {
   type Cost,
   type Event,

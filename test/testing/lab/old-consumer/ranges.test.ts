@@ -1,7 +1,7 @@
 /** Range assignment: members that have read the same lists compute the same shares, and together these are all partitions, each once. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { rangesOf } from "../../../../src/testing/lab/old-consumer/partition-ownership-history.js";
+import { rangesOf } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => i);
 

@@ -1,6 +1,6 @@
 /** A group without a coordinator, in simulated time: what its members agree on, and the two gaps in which they do not. */
 import { expect, test } from "vitest";
-import type { Ownership } from "../../../../src/testing/lab/old-consumer/partition-ownership-history.js";
+import type { Ownership } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 import { TOPIC, type ZooKeeperMember } from "../../../../src/testing/lab/old-consumer/zookeeper-group.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { SESSION_MS, SimGroup } from "./group.js";

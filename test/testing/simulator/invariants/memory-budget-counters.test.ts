@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { MemoryBudget } from "../../../../src/platform/world/memory-budget.js";
 import { memoryNotNegative } from "../../../../src/testing/simulator/invariants/memory-budget-counters.js";
-import type { Probes } from "../../../../src/testing/simulator/probes/dispatch-io-to-probes.js";
+import type { Probes } from "../../../../src/testing/simulator/probes/probe-observer.js";
 import type { Run } from "../../../../src/testing/simulator/run-types.js";
 
 test("memory-not-negative: memory is released twice", () => {

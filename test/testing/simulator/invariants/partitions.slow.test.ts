@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from "vitest";
 import { epoch, nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../../src/controller/metadata/records.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../../src/broker/log/producers/producer-state-manager.js";
 import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
 import {
   ackedDurable,
@@ -33,7 +33,7 @@ import {
   leaderInIsrOrElr,
   oneLeaderPerEpoch,
   partitionEpochs,
-  placeLost,
+  lostLogLeavesIsr,
   replicasLeaveLast,
 } from "../../../../src/testing/simulator/invariants/leadership.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
@@ -43,12 +43,12 @@ import { reportsExplained } from "../../../../src/testing/simulator/invariants/r
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import type { Hello } from "../../../../src/controller/raft/wire.js";
-import { SimLifetime } from "../../../../src/testing/sim-host/crash-at-nth-call.js";
+import { SimLifetime } from "../../../../src/testing/sim-host/sim-lifetime.js";
 import { retention } from "../../../../src/testing/simulator/invariants/retention.js";
 import { replacedLeaderSilent } from "../../../../src/testing/simulator/invariants/replaced-leader.js";
 import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import { handoverComplete } from "../../../../src/testing/simulator/invariants/handover.js";
-import { RunAllowances } from "../../../../src/testing/simulator/workload/data-loss-allowances.js";
+import { RunAllowances } from "../../../../src/testing/simulator/workload/run-allowances.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { batchBytes, data, id, Stage, TOPIC, VOTERS } from "./staging.js";
 
@@ -305,7 +305,7 @@ describe("metadata", () => {
       record: MetadataRecord,
       isr: readonly number[],
     ) => {
-      const stage = new Stage(placeLost);
+      const stage = new Stage(lostLogLeavesIsr);
       const { incarnation, directories } = record as typeof renewed;
       stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, incarnation, directories, lost } });
       stage.metadata(
@@ -835,7 +835,7 @@ describe("partitions", () => {
     const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: [] };
     let partitions: readonly object[] = [{ ...row, role: "follower", epoch: 0, highWatermark: 2 }];
     const served = () => {
-      stage.probes.brokers.look(node);
+      stage.probes.brokers.observe(node);
       stage.probes.clients.onServed.emit({
         node: 1,
         topic: "t",
@@ -864,7 +864,7 @@ describe("partitions", () => {
     const partitions = [{ ...row, role: "leader", epoch: 0, highWatermark: 1 }];
     const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
     const leader = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
-    stage.probes.brokers.look(leader);
+    stage.probes.brokers.observe(leader);
     stage.run.cluster.node(2).current = { process: { ended: false } } as never;
     const shows = (highWatermark: number) => {
       stage.probes.clients.onStable.emit({
@@ -936,7 +936,7 @@ describe("partitions", () => {
           stage.append(1, [{ offset: 1, ...batch }]);
           stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
         } else {
-          stage.file(1, `${stage.folder(1)}/00000000000000000001.snapshot`, encodeSnapshot(new Producers()));
+          stage.file(1, `${stage.folder(1)}/00000000000000000001.snapshot`, encodeSnapshot(new ProducerStateManager()));
           stage.end();
         }
         expect(stage.violations.length).toBe(found);
@@ -948,7 +948,7 @@ describe("partitions", () => {
     const stage = new Stage(producerState);
     stage.append(1, [{ offset: 0, producer: { id: 7n, epoch: 0, sequence: 4 } }]);
     const kept = (sequence: number, name: string) => {
-      const producers = new Producers();
+      const producers = new ProducerStateManager();
       producers.restore(7n, {
         epoch: 0,
         coordinatorEpoch: -1,
@@ -991,10 +991,10 @@ describe("volumes", () => {
   const refusal = { node: 1, topic: "t", topicId: "", partition: 0, error: "KAFKA_STORAGE_ERROR" } as const;
   const leaveFree = (stage: Stage, node: number, bytes: number) => {
     stage.run.cluster.node(node).machine.disk.volume("/data").leaveFree(bytes);
-    stage.probes.diskSpace.look();
+    stage.probes.diskSpace.observe();
   };
   const pass = async (stage: Stage, ms: number) => {
-    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.diskSpace.look());
+    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.diskSpace.observe());
     await stage.sim.run(stage.sim.nowMs + ms + 1);
   };
   const refuse = (stage: Stage) => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import { shareLock, shareSettled } from "../../../../src/testing/simulator/invariants/share-groups.js";
-import { type Verdict, VERDICTS } from "../../../../src/testing/simulator/oracle/share-history.js";
+import { type AcknowledgeType, ACKNOWLEDGE_TYPES } from "../../../../src/testing/simulator/oracle/share-history.js";
 import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan-schema.js";
 import type { ShareRequest } from "../../../../src/testing/simulator/probes/share-probe.js";
 import { Stage, TOPIC } from "./staging.js";
@@ -25,7 +25,7 @@ class Queue extends Stage {
     const inspectReplicas = () => ({ partitions: [{ ...this.row }], image: this.probes.metadata.image });
     node.current = { process: { ended: false }, broker: { inspectReplicas } } as never;
     node.machine.clock.monotonicMs = () => this.#nowMs;
-    this.probes.brokers.look(node);
+    this.probes.brokers.observe(node);
   }
 
   waits(ms: number): void {
@@ -44,8 +44,10 @@ class Queue extends Stage {
     this.probes.shares.onResponse.emit({ request: this.asks(member, { node }), confirmed: [], acquired });
   }
 
-  says(member: "a" | "b", verdict: Verdict, response: "confirmed" | "refused" = "confirmed"): void {
-    const request = this.asks(member, { acknowledged: [{ ...AT, records: [{ offset: 0, type: VERDICTS[verdict] }] }] });
+  says(member: "a" | "b", verdict: AcknowledgeType, response: "confirmed" | "refused" = "confirmed"): void {
+    const request = this.asks(member, {
+      acknowledged: [{ ...AT, records: [{ offset: 0, type: ACKNOWLEDGE_TYPES[verdict] }] }],
+    });
     this.probes.shares.onResponse.emit({ request, confirmed: response === "confirmed" ? [AT] : [], acquired: [] });
   }
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { TransactionLogValue } from "../../../../src/protocol/wire/internal/transaction-log.js";
 import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
-import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";
 import { compaction } from "../../../../src/testing/simulator/invariants/compaction.js";

@@ -7,7 +7,7 @@ import { encodeBatch, type MetadataRecord } from "../../../../src/controller/met
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import { oneControllerFollowed, successorReadsAll } from "../../../../src/testing/simulator/invariants/zookeeper.js";
 import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
-import type { WrittenBatch } from "../../../../src/controller/zookeeper/coordination/fenced-metadata-writer.js";
+import type { WrittenBatch } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
 import { id, Stage, TOPIC } from "./staging.js";
 
 const FOUNDED: readonly MetadataRecord[] = [
@@ -61,7 +61,7 @@ class Controller {
   #look(): void {
     const current = { process: { ended: false }, zookeeper: { membership: { decisions: this } } };
     const node = { id: this.fence.epoch, current } as unknown as SimNode; // all that is looked at
-    this.stage.probes.decisions.look([node]);
+    this.stage.probes.decisions.observe([node]);
   }
 }
 

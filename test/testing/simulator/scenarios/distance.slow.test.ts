@@ -1,6 +1,6 @@
 /** Nodes in different regions, 100 and 200 ms for a round trip between them: they do all that near ones do, and nobody loses an election or a lease without a fault. */
 import { expect } from "vitest";
-import type { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../../src/protocol/wire/messages/19-create-topics.js";
 import {
   AlterPartitionReassignmentsRequest,

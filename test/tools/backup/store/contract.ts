@@ -1,4 +1,4 @@
-/** What every Store promises. local-directory-store.e2e.test.ts runs it on a folder, and test/harness/foreign/s3 on real servers. */
+/** What every Store promises. directory-store.e2e.test.ts runs it on a folder, and test/harness/foreign/s3 on real servers. */
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Store } from "../../../../src/tools/backup/store/store.js";

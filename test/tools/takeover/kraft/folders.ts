@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { CONTROL_TYPES, type ControlType } from "../../../../src/protocol/records/control-records.js";
-import type { Message } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../../src/protocol/wire/message.js";
 import { readKraft } from "../../../../src/tools/takeover/kraft/read-kraft.js";
 import { METADATA_DIRECTORY } from "../../../../src/tools/takeover/logs/kafka-directory.js";
 import { DiskView, MemoryDisk } from "../../../broker/log/memory-disk.js";

@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
 import * as kraft from "../../../../src/protocol/wire/internal/kraft-metadata.js";
-import { withSaltSecret } from "../../../../src/tools/takeover/convert-configs-and-acls.js";
+import { withSaltSecret } from "../../../../src/tools/takeover/config-entries-builder.js";
 import { readKraft } from "../../../../src/tools/takeover/kraft/read-kraft.js";
 import { type Batch, batches, checkpoint, diskOf, type Files, read, record, segment, snapshot } from "./folders.js";
 

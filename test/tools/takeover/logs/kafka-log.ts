@@ -1,12 +1,12 @@
 /** Writes the files of t-0 as a Kafka broker does, including those that it derives from the batches. */
 import { LeaderEpochCache } from "../../../../src/broker/log/leader-epoch-cache.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../../src/broker/log/producers/producer-state-manager.js";
 import { encodeAborted, readMarker } from "../../../../src/broker/log/producers/aborted-transaction-index-format.js";
 import { OffsetIndex } from "../../../../src/broker/log/read/offset-index.js";
 import { TimeIndex } from "../../../../src/broker/log/read/time-index.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { NOW } from "../../../broker/log/world.js";
 import { logName, stoppedAt, type Files } from "./stage.js";
@@ -17,7 +17,7 @@ export class KafkaLog {
   #base = 0;
   #batches: Uint8Array[] = [];
   readonly #files: Record<string, Uint8Array> = {};
-  readonly #producers = new Producers();
+  readonly #producers = new ProducerStateManager();
   readonly #epochs = new LeaderEpochCache();
   readonly #sequences = new Map<bigint, number>();
 

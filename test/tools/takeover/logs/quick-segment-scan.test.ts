@@ -56,7 +56,7 @@ async function served(files: Files, depth: "quick" | "full") {
     batches.filter(({ lastOffset }) => lastOffset >= log.end - 18),
   );
   const state = {
-    survey: found.survey,
+    survey: found.inventory,
     recovery: log.recovery,
     epochs: log.inspect().epochs,
     producers: [...log.producers()],
@@ -132,12 +132,12 @@ test.each<[string, (files: Files) => Files, string]>([
   const files = kafka.stop();
   const stage = new Stage({ ...files, ...change(files) });
   expect(await stage.refusals()).toEqual([]);
-  expect((await stage.survey("full")).survey.refusals[0]?.message).toContain(problem);
+  expect((await stage.survey("full")).inventory.refusals[0]?.message).toContain(problem);
   expect(await stage.run(() => verifyDirectory(stage.world, KAFKA))).toEqual([
     { topic: "t", partition: 0, problems: [expect.stringContaining(problem)] },
   ]);
   const advised = new Stage({ ...files, ...change(files), [logName(0, "index")]: null });
-  expect((await advised.survey("full")).survey.refusals).toHaveLength(problem === "byte" ? 1 : 0);
+  expect((await advised.survey("full")).inventory.refusals).toHaveLength(problem === "byte" ? 1 : 0);
   if (problem === "byte") return;
 
   await stage.takeOver();
@@ -155,7 +155,7 @@ test("a quick survey shows a missing segment, and rejects a truncated one", asyn
     if (i % 10 === 0) kafka.roll();
   }
   const files = kafka.stop();
-  const { survey } = await new Stage({ ...files, [logName(10)]: null }).survey();
+  const { inventory: survey } = await new Stage({ ...files, [logName(10)]: null }).survey();
   expect(survey.logs[0]?.segments).toMatchObject([{ next: 10 }, { base: 20, next: 29 }]);
   const truncated = changed("log", (bytes) => bytes.subarray(0, -1))(files);
   expect(await new Stage({ ...files, ...truncated }).refusals()).toEqual(["damaged-log"]);
@@ -167,7 +167,7 @@ test("a segment that Kafka compacts after it was listed is not called corrupt", 
   watchReads(stage, (path) => {
     if (path.endsWith(logName(0))) for (const bytes of cleaned.splice(0)) stage.machine.disk.replaceFile(path, bytes);
   });
-  const { survey } = await stage.run(() =>
+  const { inventory: survey } = await stage.run(() =>
     scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
   );
   expect(survey).toMatchObject({ refusals: [], logs: [{ end: 6, bytes: batches(2, 4).length }] });
@@ -179,7 +179,7 @@ test.each([
   ["a corrupt batch before an intact one", flipped(batches(2, 4), 80), ["damaged-log"]],
 ])("the active segment of a running Kafka has %s", async (_, rest, codes) => {
   const stage = new Stage({ [logName(0)]: Buffer.concat([batches(0), rest]) });
-  const { survey, logs } = await stage.run(() =>
+  const { inventory: survey, logs } = await stage.run(() =>
     scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
   );
   expect([survey.refusals.map(({ code }) => code), survey.notes]).toEqual([codes, []]);

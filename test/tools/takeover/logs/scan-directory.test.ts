@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { offsetRecord } from "../../../../src/broker/groups/group-records.js";
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
-import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
+import { ProducerStateManager } from "../../../../src/broker/log/producers/producer-state-manager.js";
 import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { rejectionsAcross } from "../../../../src/tools/takeover/logs/scan-directory.js";
@@ -24,7 +24,7 @@ test("a folder that Kafka 4.3 wrote is read without a finding, and is not change
   const files = Object.fromEntries(names.map((name) => [name, goldenFile(`disk/broker/${name}`)]));
   const stage = new Stage({ ...files, "t-0/partition.metadata": null });
   const before = stage.checksums();
-  const { survey } = await stage.survey();
+  const { inventory: survey } = await stage.survey();
   expect(survey).toMatchObject({ nodeId: 1, refusals: [], notes: [] });
   expect(survey.logs.map(({ topic }) => topic)).not.toContain("__cluster_metadata");
   expect(survey.logs.find(({ topic }) => topic === "__consumer_offsets")?.groups).toBeGreaterThan(0);
@@ -115,7 +115,7 @@ test("folders that Kafka has set aside are left out, unless a future one is the 
     Object.fromEntries([aside("t-1", "delete"), aside("t-2", "stray"), aside("t-0", "future"), aside("t-3", "future")]),
   );
   const found = await stage.survey();
-  expect(found.survey).toMatchObject({ logs: [{ partition: 0 }], notes: [expect.stringContaining("t-2.")] });
+  expect(found.inventory).toMatchObject({ logs: [{ partition: 0 }], notes: [expect.stringContaining("t-2.")] });
   expect(rejectionsAcross([found])).toEqual([
     { code: "unfinished-move", message: expect.stringContaining("t-3.") as string },
   ]);
@@ -130,7 +130,7 @@ describe("producers", () => {
     return bytes;
   };
   const snapshotOf = (...all: Uint8Array[]) => {
-    const producers = new Producers();
+    const producers = new ProducerStateManager();
     for (const batch of all) producers.apply(readBatchHeader(batch), null, NOW);
     return encodeSnapshot(producers);
   };
@@ -179,7 +179,7 @@ describe("the records of coordinators", () => {
       records.map((record) => ({ ...record, timestamp: NOW })),
       { codec: "zstd" },
     );
-    return (await new Stage({ [`${topic}-0/00000000000000000000.log`]: batch }).survey()).survey;
+    return (await new Stage({ [`${topic}-0/00000000000000000000.log`]: batch }).survey()).inventory;
   };
   const typed = (type: number, value: Uint8Array | null = Uint8Array.of(0, 0)) => ({
     key: Uint8Array.of(0, type, 0, 1, 103),

@@ -4,11 +4,11 @@ import { openLogDirectory } from "../../../../src/broker/log/directory/log-direc
 import { encodePartitionMetadata, segmentName } from "../../../../src/broker/log/files/file-names.js";
 import type { LogSettings } from "../../../../src/broker/log/partition-log.js";
 import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch, type BatchOptions } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type BatchOptions } from "../../../../src/protocol/records/build-batch.js";
 import type { DiskOptions } from "../../../../src/testing/sim-host/machine-disk.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
 import { Simulation } from "../../../../src/testing/sim-host/simulation.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
 import { scanDirectory } from "../../../../src/tools/takeover/logs/scan-directory.js";
 import type { TakeoverPlan } from "../../../../src/tools/takeover/types.js";
@@ -97,7 +97,7 @@ export class Stage {
   }
 
   async refusals(): Promise<readonly string[]> {
-    return (await this.survey()).survey.refusals.map(({ code }) => code);
+    return (await this.survey()).inventory.refusals.map(({ code }) => code);
   }
 
   get options() {
@@ -121,7 +121,7 @@ export class Stage {
     const built = await this.run(() => buildDirectory(this.world, found, this.options));
     this.machine.powerLoss("none");
     this.boot();
-    return { ...built, survey: found.survey };
+    return { ...built, survey: found.inventory };
   }
 
   open(settings: Partial<LogSettings> = {}) {

@@ -3,7 +3,7 @@ import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { missingNodes } from "../../../../src/tools/takeover/plan/missing-nodes.js";
 import { reportLines } from "../../../../src/tools/takeover/plan/build-takeover-report.js";
 import { derivedTopicId } from "../../../../src/tools/takeover/plan/derive-missing-topic-id.js";
-import type { KafkaPartition, LogSurvey } from "../../../../src/tools/takeover/types.js";
+import type { KafkaPartition, LogInventory } from "../../../../src/tools/takeover/types.js";
 import {
   addresses,
   cluster,
@@ -113,7 +113,7 @@ describe("topics", () => {
   });
 
   test("that only the disks know are rejected unless the metadata records their deletion", () => {
-    const beside = (...logs: LogSurvey[]) => [survey(1, cluster(), { logs: [log("orders"), ...logs] })];
+    const beside = (...logs: LogInventory[]) => [survey(1, cluster(), { logs: [log("orders"), ...logs] })];
     const empty = cluster({ origin: "zookeeper", topics: [] });
     expect(codesOf([survey(1, empty, { logs: [log("orders")] })])).toEqual(["unknown-logs"]);
     expect(codesOf(beside(log("__consumer_offsets")))).toEqual(["unknown-logs"]);
@@ -173,7 +173,7 @@ describe("replicas that differ", () => {
   });
 
   test("go on above all epochs and producer ids", () => {
-    const logs = (more: Partial<LogSurvey>) => ({ logs: [log("orders", more)] });
+    const logs = (more: Partial<LogInventory>) => ({ logs: [log("orders", more)] });
     const plan = planOf(
       three(WIDE, {
         1: logs({ highestProducerId: 2n ** 40n }),

@@ -6,8 +6,8 @@ import { decideLosses, lostRecords } from "../../../../src/tools/takeover/data-l
 import type {
   KafkaPartition,
   ConfigEntry,
-  LogSurvey,
-  NodeSurvey,
+  LogInventory,
+  NodeInventory,
   Values,
 } from "../../../../src/tools/takeover/types.js";
 import {
@@ -35,7 +35,7 @@ function segment(base: number, ageMs = 0, fileAgeMs = ageMs) {
 }
 
 /** The names that the errors ask for. It checks that exactly those let the takeover proceed. */
-function lossesOf(surveys: readonly NodeSurvey[]): readonly string[] {
+function lossesOf(surveys: readonly NodeInventory[]): readonly string[] {
   const names = decide(surveys).rejections.flatMap(
     ({ message }) => /--accept-loss (\S+)/.exec(message)?.[1]?.split(",") ?? message,
   );
@@ -85,7 +85,7 @@ describe("the first cleanup", () => {
 });
 
 describe("a log that is not taken over", () => {
-  test.each<[string, LogSurvey, string[]]>([
+  test.each<[string, LogInventory, string[]]>([
     ["an unknown topic", log("payments"), ["unknown:payments"]],
     ["a topic with another id", log("orders", { topicId: idOf("later") }), ["unknown:orders"]],
     ["a replica with a later leader epoch", log("orders", { lastEpoch: 6 }), ["unknown:orders"]],
@@ -109,8 +109,8 @@ describe("replicas with different segments", () => {
   const SHORT = { ...having(0, 25, 50), end: 75 };
   const ONLY_1 = { isr: ids(1) };
   function pair(
-    first: Partial<LogSurvey>,
-    second: Partial<LogSurvey>,
+    first: Partial<LogInventory>,
+    second: Partial<LogInventory>,
     row: Partial<KafkaPartition> = {},
     entries: ConfigEntry[] = [],
   ) {
@@ -137,7 +137,7 @@ describe("replicas with different segments", () => {
 
   test("a replica that missed a DeleteRecords does not lead because a third one lacks a segment", () => {
     const of = cluster({ topics: [topic("orders", partition([1, 2, 3], ONLY_1))] });
-    const node = (survey: Partial<LogSurvey>) => ({ logs: [log("orders", survey)] });
+    const node = (survey: Partial<LogInventory>) => ({ logs: [log("orders", survey)] });
     const plan = planOf(three(of, { 1: node({ ...WHOLE, start: 10 }), 2: node(WHOLE), 3: node(HOLED) }));
     expect(plan.topics[0]?.partitions[0]).toMatchObject({ isr: [1], refetched: [3] });
   });

@@ -6,7 +6,7 @@ import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { firstRecords } from "../../../../src/tools/takeover/plan/initial-metadata.js";
 import { reportLines } from "../../../../src/tools/takeover/plan/build-takeover-report.js";
 import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
-import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
+import type { KafkaCluster, ConfigEntry, NodeInventory, Values } from "../../../../src/tools/takeover/types.js";
 import {
   cluster,
   codesOf,
@@ -35,7 +35,7 @@ const one = (kafka: Values, node = kafka, more: Partial<KafkaCluster> = {}) => [
 const storing = (...entries: ConfigEntry[]) => one({}, {}, { kept: entries });
 
 /** As each broker reads it from the first image and its file. */
-function inForce(surveys: readonly NodeSurvey[], name: TopicSettingName): (string | null)[] {
+function inForce(surveys: readonly NodeInventory[], name: TopicSettingName): (string | null)[] {
   const random = { bytes: (count: number) => new Uint8Array(count), uuid: () => idOf("incarnation") };
   const image = replay(ClusterImage.empty, firstRecords(planOf(surveys), [], random), 1n);
   return surveys.map(({ nodeId: brokerId, settings }) =>

@@ -7,8 +7,8 @@ import type {
   KafkaPartition,
   KafkaTopic,
   ConfigEntry,
-  LogSurvey,
-  NodeSurvey,
+  LogInventory,
+  NodeInventory,
   TakeoverPlan,
   Values,
 } from "../../../../src/tools/takeover/types.js";
@@ -47,7 +47,7 @@ export function cluster(more: Partial<KafkaCluster> = {}): KafkaCluster {
   };
 }
 
-export function log(name: string, more: Partial<LogSurvey> = {}): LogSurvey {
+export function log(name: string, more: Partial<LogInventory> = {}): LogInventory {
   return {
     topic: name,
     partition: 0,
@@ -64,9 +64,9 @@ export function log(name: string, more: Partial<LogSurvey> = {}): LogSurvey {
   };
 }
 
-export interface NodeOptions extends Partial<NodeSurvey> {
+export interface NodeOptions extends Partial<NodeInventory> {
   /** By default one for each of its replicas. */
-  readonly logs?: readonly LogSurvey[];
+  readonly logs?: readonly LogInventory[];
   readonly stoppedCleanly?: boolean;
   readonly activeMs?: number;
   readonly kafka?: Values;
@@ -74,7 +74,7 @@ export interface NodeOptions extends Partial<NodeSurvey> {
   readonly node?: Values;
 }
 
-export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}): NodeSurvey {
+export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}): NodeInventory {
   const own = of.topics.flatMap(({ name, id: topicId, partitions }) =>
     partitions.flatMap(({ replicas }, index) =>
       replicas.includes(nodeId(id)) ? [log(name, { partition: index, topicId })] : [],
@@ -96,21 +96,21 @@ export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}):
 }
 
 /** The nodes 1, 2 and 3, all voters. */
-export function three(of: KafkaCluster, each: Readonly<Record<number, NodeOptions>> = {}): NodeSurvey[] {
+export function three(of: KafkaCluster, each: Readonly<Record<number, NodeOptions>> = {}): NodeInventory[] {
   return [1, 2, 3].map((id) => survey(id, of, { voters: ids(1, 2, 3), ...each[id] }));
 }
 
-export function decide(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}) {
+export function decide(surveys: readonly NodeInventory[], options: Partial<PlanOptions> = {}) {
   return decidePlan(surveys, { without: [], nowMs: NOW_MS, ...options });
 }
 
-export function planOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): TakeoverPlan {
+export function planOf(surveys: readonly NodeInventory[], options: Partial<PlanOptions> = {}): TakeoverPlan {
   const { plan, rejections: refusals } = decide(surveys, options);
   if (plan === null) throw new Error(refusals.map(({ message }) => message).join("\n"));
   return plan;
 }
 
-export function codesOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): string[] {
+export function codesOf(surveys: readonly NodeInventory[], options: Partial<PlanOptions> = {}): string[] {
   return decide(surveys, options).rejections.map(({ code }) => code);
 }
 

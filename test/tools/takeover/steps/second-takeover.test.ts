@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { createTopics } from "../../../../src/client/admin/topics.js";
-import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
 import { BROKER_PORT } from "../../../../src/testing/simulator/cluster/node.js";
 import { TOPIC } from "./stopped-kafka.js";

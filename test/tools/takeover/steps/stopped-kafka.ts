@@ -1,9 +1,9 @@
 /** The files of a small Kafka with KRaft that was stopped in order, on simulated disks. */
 import { concatBytes } from "../../../../src/platform/base/bytes.js";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import * as kraft from "../../../../src/protocol/wire/internal/kraft-metadata.js";
-import type { Encoded } from "../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Encoded } from "../../../../src/protocol/wire/message.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
 
 export const CLUSTER_ID = "Nap71sKafkaClusterIdAA";

@@ -1,12 +1,8 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
-import {
-  TakeoverConnection,
-  METHOD,
-  type Greeting,
-} from "../../../../src/tools/takeover/steps/coordinator-node-protocol.js";
-import { withoutControllerListeners } from "../../../../src/tools/takeover/steps/write-local-directories.js";
+import { TakeoverConnection, METHOD, type Greeting } from "../../../../src/tools/takeover/steps/takeover-connection.js";
+import { withoutControllerListeners } from "../../../../src/tools/takeover/steps/local-node.js";
 import { dryRun, takeOver } from "../../../../src/tools/takeover/take-over.js";
 import { readEnds } from "../../../../src/tools/takeover/plan-files.js";
 import { CLUSTER_ID, TOPIC, TOPIC_ID } from "./stopped-kafka.js";

@@ -1,11 +1,11 @@
 /** A stopped Kafka on simulated machines, takeovers of it, and the nodes that start afterwards. */
 import { expect } from "vitest";
 import { ClusterClient } from "../../../../src/client/cluster/cluster-client.js";
-import { KafkaClient } from "../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import type { DiskImage } from "../../../../src/testing/sim-host/disk-image.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
-import type { SimWorld } from "../../../../src/testing/sim-host/create-simulated-world.js";
+import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "../../../../src/testing/simulator/cluster/node.js";
 import { fetchRecords } from "../../../../src/tools/records/fetch-records.js";
 import type { TakeoverOptions } from "../../../../src/tools/takeover/steps/options.js";

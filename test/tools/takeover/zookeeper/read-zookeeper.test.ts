@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { OPCODES } from "../../../../src/controller/zookeeper/wire/messages.js";
-import type { World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../../src/platform/world/world.js";
 import { readZooKeeper, type ZooKeeperSource } from "../../../../src/tools/takeover/zookeeper/read-zookeeper.js";
 import { readStoredTree } from "../../../../src/tools/takeover/zookeeper/rebuild-znodes-from-files.js";
 import { znode, type ZnodeTree } from "../../../../src/tools/takeover/zookeeper/tree.js";

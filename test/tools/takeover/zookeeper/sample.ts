@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import type { World } from "../../../../src/platform/world/side-effects-interface.js";
+import type { World } from "../../../../src/platform/world/world.js";
 import { type Rejection, TakeoverRejected } from "../../../../src/tools/takeover/types.js";
 import { insert, znode, type Znode } from "../../../../src/tools/takeover/zookeeper/tree.js";
 

@@ -40,7 +40,7 @@ export class Board {
   readonly first: Int32Array;
   readonly topicOf: Int32Array; // The topic index of each partition.
   /** The class that a partition is assigned to. */
-  readonly place: Int32Array;
+  readonly classOf: Int32Array;
   /** The topics of each class. */
   readonly wants: readonly Int32Array[];
   /** The classes that subscribe to each topic. */
@@ -54,7 +54,7 @@ export class Board {
     const count = this.first[topics.size] as number;
     this.topicOf = new Int32Array(count);
     this.topicIds.forEach((_, i) => this.topicOf.fill(i, this.first[i], this.first[i + 1]));
-    this.place = new Int32Array(count).fill(UNASSIGNED);
+    this.classOf = new Int32Array(count).fill(UNASSIGNED);
     this.wants = classes.map((memberClass) =>
       Int32Array.from(memberClass.topics, (id) => this.#numbers.get(id) ?? UNASSIGNED),
     );

@@ -51,8 +51,8 @@ function inOrder(members: readonly AssignedMember[], topicIds: readonly Uuid[]):
   const before = new Set(members.flatMap((member) => [...member.before.keys()]));
   const known = topicIds.find((topicId) => before.has(topicId));
   if (known === undefined) return members;
-  const place = (member: AssignedMember) => member.before.get(known)?.[0] ?? Number.MAX_SAFE_INTEGER;
-  return [...members].sort((a, b) => place(a) - place(b));
+  const firstPartition = (member: AssignedMember) => member.before.get(known)?.[0] ?? Number.MAX_SAFE_INTEGER;
+  return [...members].sort((a, b) => firstPartition(a) - firstPartition(b));
 }
 
 /**

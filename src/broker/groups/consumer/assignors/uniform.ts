@@ -2,14 +2,14 @@
  * The assignor `uniform`: all members get the same number of partitions, give or take one, as far as their
  * subscriptions allow, and as few partitions as possible move.
  *
- * First each class of members gets its share of each topic (balance-subscriptions.ts), then that is divided among its
+ * First each class of members gets its share of each topic (subscription-shares.ts), then that is divided among its
  * members. With equal subscriptions there is one class, and the time is linear in members and partitions.
  */
 import { assert } from "../../../../platform/base/assert.js";
 import type { Uuid } from "../../../../platform/base/branded-id-types.js";
 import type { Partitions } from "../partition-sets.js";
 import { type AssignedMember, type AssignorInput, Board, UNASSIGNED } from "./assignor.js";
-import { balanceShares } from "./balance-subscriptions.js";
+import { balanceShares } from "./subscription-shares.js";
 
 /**
  * A member's partitions during the assignment. They are removed from the end, which holds the topic with the most
@@ -32,7 +32,7 @@ export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
     const shares = balanceShares(input.classes, board);
     hands.forEach((some, i) => giveBack(some, shares.surplus(i), board));
     shares.fill();
-  } else for (const topic of board.wants[0] ?? []) board.place.fill(0, board.first[topic], board.first[topic + 1]);
+  } else for (const topic of board.wants[0] ?? []) board.classOf.fill(0, board.first[topic], board.first[topic + 1]);
   const targets = new Map<string, Partitions>();
   const free = freeByClass(hands, board);
   hands.forEach((some, i) => {
@@ -43,7 +43,7 @@ export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
 }
 
 /** Each member begins with its last target, without partitions that no longer exist or that it is not subscribed to. */
-function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: Uint8Array, place: number): Hand {
+function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: Uint8Array, classIndex: number): Hand {
   const hand: Hand = { member, held: [], changed: false };
   const topics = [...member.before];
   let max = 0;
@@ -55,8 +55,8 @@ function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: U
       const partition = partitions[i];
       if (partition === undefined) continue;
       const number = board.numberOf(topicId, partition);
-      if (board.place[number] === UNASSIGNED && wanted[board.topicOf[number] as number] === 1) {
-        board.place[number] = place;
+      if (board.classOf[number] === UNASSIGNED && wanted[board.topicOf[number] as number] === 1) {
+        board.classOf[number] = classIndex;
         hand.held.push(number);
       } else hand.changed = true;
     }
@@ -78,17 +78,17 @@ function giveBack(hands: readonly Hand[], surplus: Int32Array, board: Board): vo
       hand.changed = true;
       left--;
       (surplus[board.topicOf[number] as number] as number)--;
-      board.place[number] = UNASSIGNED;
+      board.classOf[number] = UNASSIGNED;
     }
   }
 }
 
 /** Partitions that are assigned to a class, but to none of its members yet. */
 function freeByClass(hands: readonly (readonly Hand[])[], board: Board): readonly number[][] {
-  const held = new Uint8Array(board.place.length);
+  const held = new Uint8Array(board.classOf.length);
   for (const some of hands) for (const hand of some) for (const number of hand.held) held[number] = 1;
   const free = hands.map((): number[] => []);
-  board.place.forEach((place, number) => held[number] === 0 && free[place]?.push(number));
+  board.classOf.forEach((classIndex, number) => held[number] === 0 && free[classIndex]?.push(number));
   return free;
 }
 

@@ -3,7 +3,7 @@
  * are served meanwhile.
  */
 import type { MetadataImage } from "../../../../controller/metadata/image-interfaces.js";
-import type { World } from "../../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../../platform/world/world.js";
 import type { ResolvedPattern } from "../group.js";
 import { Matcher } from "./matcher.js";
 import { PatternError } from "./parse.js";

@@ -4,18 +4,18 @@
 import { joinBrokers } from "../../../../protocol/reports/merge-broker-reports.js";
 import type { Lane, Moment, Span, ZooKeeperServer } from "../../../../protocol/reports/quorum-view-types.js";
 import { halvesOf } from "../../../../controller/zookeeper/coordination/ensemble-status-report.js";
-import type { ZooKeeperServerProcess } from "../../zookeeper-child-process.js";
-import type { MetadataCluster } from "../metadata-only-cluster.js";
+import type { ZooKeeperServerProcess } from "../../zookeeper-server-process.js";
+import type { MetadataCluster } from "../metadata-cluster.js";
 import type { RecordedFailover } from "../failover-snapshot-schema.js";
 
-export interface Look {
+export interface QuorumSnapshot {
   /** Wall time. */
   readonly atMs: number;
   readonly moment: Moment;
   readonly lanes: readonly Lane[];
 }
 
-export async function look(cluster: MetadataCluster): Promise<Look> {
+export async function captureQuorum(cluster: MetadataCluster): Promise<QuorumSnapshot> {
   const { running } = cluster;
   const atMs = cluster.trial.lab.world.clock.wallMs();
   const [first, ...others] = await Promise.all(
@@ -51,7 +51,12 @@ async function asked(
  * unknown after the second capture.
  * @param faultMs wall time
  */
-export function recordedFailover(before: Look, after: Look, victim: number, faultMs: number): RecordedFailover {
+export function recordedFailover(
+  before: QuorumSnapshot,
+  after: QuorumSnapshot,
+  victim: number,
+  faultMs: number,
+): RecordedFailover {
   const killed: Span = { fromMs: faultMs, role: "down", term: 0 };
   const lanes = before.lanes.map(({ id, spans }) => {
     const all = id === victim ? [...spans, killed] : (after.lanes.find((one) => one.id === id)?.spans ?? []);

@@ -5,7 +5,7 @@
 import { thousands } from "../../../../platform/base/plurals.js";
 import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { inTurn, measured, rounded, type Experiment, type Found, type Trial } from "../experiment-context.js";
-import type { MetadataCluster } from "../metadata-only-cluster.js";
+import type { MetadataCluster } from "../metadata-cluster.js";
 import type { Timeline } from "../benchmark-result-types.js";
 import {
   failController,
@@ -17,7 +17,7 @@ import {
   watchLeaders,
   withMetadataCluster,
 } from "./metadata-helpers.js";
-import { look, recordedFailover } from "./capture-failover-snapshots.js";
+import { captureQuorum, recordedFailover } from "./capture-failover-snapshots.js";
 
 /** Partitions created in a second, roughly. */
 const CREATED_PER_SECOND = 1_000;
@@ -116,7 +116,7 @@ async function restartBroker(trial: Trial, cluster: MetadataCluster, partitions:
 
 /** The killed node is not restarted. */
 async function kill(trial: Trial, cluster: MetadataCluster, partitions: number, number = 0): Promise<Found> {
-  const before = trial.round === 1 && trial.contender.without === null ? await look(cluster) : null;
+  const before = trial.round === 1 && trial.contender.without === null ? await captureQuorum(cluster) : null;
   const next = await failController(cluster, "SIGKILL", probeName("failover", number));
   const { victim, faultMs, wallMs, client: node, value, phases } = next;
   await cluster.process(victim).kill();
@@ -134,7 +134,7 @@ async function kill(trial: Trial, cluster: MetadataCluster, partitions: number, 
       node: `node ${id}`,
       event: step.replaceAll("-", " "),
     })),
-    ...(before === null ? {} : { recorded: recordedFailover(before, await look(cluster), victim, wallMs) }),
+    ...(before === null ? {} : { recorded: recordedFailover(before, await captureQuorum(cluster), victim, wallMs) }),
   };
   return {
     measurements: [measured(trial, "controller-failover", value, { case: "killed", partitions, phases })],

@@ -12,7 +12,7 @@ import type { Fault } from "./fault-list.js";
 import { awaitInSync, withWriters, type Written } from "./producer-workload.js";
 
 const OPTIONS = { partitions: 3, everyMs: 20 };
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The maximum random delay before a fault, so that its timing relative to heartbeats varies between rounds. */
 const SPREAD_MS = 500;
 const RECOVERY = { withinMs: 60_000 };
@@ -55,7 +55,7 @@ async function runFault(trial: Trial, written: Written, fault: Fault): Promise<F
     let believers = 0;
     while (machineMs() < healMs) {
       believers = Math.max(believers, cluster.activeControllers(machineMs()).length);
-      await clock.sleep(LOOK_MS);
+      await clock.sleep(POLL_MS);
     }
     const span = { fromMs, untilMs: machineMs() };
     await heal();

@@ -3,13 +3,13 @@ import { machineMs } from "../../../../platform/host/cross-process-monotonic-clo
 import { usageOf } from "../../../../platform/host/process/cpu-memory-usage.js";
 import { socketTraffic } from "../../../../platform/host/network/process-tcp-stats.js";
 import { measured, together, until, type Experiment, type Found, type Trial } from "../experiment-context.js";
-import { NodeCluster } from "../full-broker-cluster.js";
+import { NodeCluster } from "../node-cluster.js";
 import type { LabProcess } from "../child-process-tracker.js";
 import { longestGapMs, type Acknowledged } from "../probe/outages-and-loss.js";
 import { audited, awaitInSync, withWriters, type Written } from "./producer-workload.js";
 
 const SETTLE_MS = 3_000;
-const TIMEOUT = { withinMs: 60_000, lookMs: 5 };
+const TIMEOUT = { withinMs: 60_000, pollMs: 5 };
 const STOP_MS = 30_000;
 
 /** Measures the resource use of a cluster without clients. */

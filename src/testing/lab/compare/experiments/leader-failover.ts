@@ -15,7 +15,7 @@ const EVERY_MS = 10;
  * failover.
  */
 const PARTITIONS = 3;
-const TIMEOUT = { withinMs: 60_000, lookMs: 5 };
+const TIMEOUT = { withinMs: 60_000, pollMs: 5 };
 const STEADY_RECORDS = 20;
 const STOP_MS = 30_000;
 

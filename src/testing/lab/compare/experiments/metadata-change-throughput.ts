@@ -1,9 +1,9 @@
 /** Throughput, propagation and cost of metadata changes. */
 import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { socketTraffic } from "../../../../platform/host/network/process-tcp-stats.js";
-import { PROBE } from "../../nodes/metadata-apply-times.js";
+import { PROBE } from "../../nodes/apply-times.js";
 import { inTurn, measured, type Experiment, type Trial } from "../experiment-context.js";
-import type { MetadataCluster } from "../metadata-only-cluster.js";
+import type { MetadataCluster } from "../metadata-cluster.js";
 import { median } from "../summary/statistics.js";
 import { applied, createTopics, fill, TIMEOUT_MS, probeName, withMetadataCluster } from "./metadata-helpers.js";
 
@@ -41,7 +41,7 @@ export function metadataLoad(inFlight: readonly number[]): Experiment {
           oneChange,
           costOfDecisions,
           burstOfChanges,
-          ...inFlight.map((lanes) => () => manyTopics(trial, cluster, lanes)),
+          ...inFlight.map((concurrency) => () => manyTopics(trial, cluster, concurrency)),
           besideSlow,
         ];
         return inTurn(steps, async (step) => ({ measurements: [await step(trial, cluster)].flat() }));

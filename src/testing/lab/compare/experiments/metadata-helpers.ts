@@ -1,9 +1,9 @@
 /** Helpers for experiments on metadata-only nodes. */
-import type { MetadataNode } from "../../nodes/metadata-only-broker.js";
-import { PROBE } from "../../nodes/metadata-apply-times.js";
+import type { MetadataNode } from "../../nodes/metadata-node.js";
+import { PROBE } from "../../nodes/apply-times.js";
 import { type Found, type Trial, until } from "../experiment-context.js";
-import { NODES } from "../child-process-cluster.js";
-import { MetadataCluster } from "../metadata-only-cluster.js";
+import { NODES } from "../lab-cluster.js";
+import { MetadataCluster } from "../metadata-cluster.js";
 import { failoverPhases } from "../failover-phases.js";
 
 /** Enough for an image of 50,000 partitions on a busy machine. */

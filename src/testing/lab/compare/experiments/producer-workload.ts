@@ -1,14 +1,14 @@
 /** Helpers for experiments on full brokers: a cluster with a client that produces continuously. */
 import type { Found, Trial } from "../experiment-context.js";
 import { until } from "../experiment-context.js";
-import { NodeCluster } from "../full-broker-cluster.js";
-import { TOPICS, Writers } from "../probe/all-partitions-producer.js";
+import { NodeCluster } from "../node-cluster.js";
+import { TOPICS, AllPartitionsProducer } from "../probe/all-partitions-producer.js";
 
 const WARM_RECORDS = 50;
 
 export interface Written {
   readonly cluster: NodeCluster;
-  readonly writers: Writers;
+  readonly writers: AllPartitionsProducer;
   readonly partitions: number;
 }
 
@@ -19,7 +19,7 @@ export async function withWriters(
 ): Promise<Found> {
   const { partitions, everyMs, isRelayed = false } = options;
   const cluster = await NodeCluster.start(trial, isRelayed);
-  const writers = new Writers(trial.lab.world, cluster.brokers, partitions, everyMs);
+  const writers = new AllPartitionsProducer(trial.lab.world, cluster.brokers, partitions, everyMs);
   try {
     for (const topic of Object.values(TOPICS)) await cluster.createTopic(topic, partitions);
     await awaitInSync({ cluster, writers, partitions });

@@ -3,7 +3,7 @@
  * are active, and whether the stale controller still accepts commands.
  */
 import { measured, until, type Experiment, type Trial } from "../experiment-context.js";
-import type { MetadataCluster } from "../metadata-only-cluster.js";
+import type { MetadataCluster } from "../metadata-cluster.js";
 import { failController, fill, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata-helpers.js";
 
 const PARTITIONS = 1_000;

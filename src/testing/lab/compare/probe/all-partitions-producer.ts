@@ -1,9 +1,9 @@
 /** A client that writes to every partition of a topic, once with acks=all and once with acks=1. */
-import type { World } from "../../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../../platform/world/world.js";
 import { missing } from "./outages-and-loss.js";
-import type { Brokers } from "./leader-search.js";
+import type { LeaderSearch } from "./leader-search.js";
 import { readBack } from "./read-produced-records.js";
-import { ProbeWriter } from "./single-partition-producer.js";
+import { SinglePartitionProducer } from "./single-partition-producer.js";
 
 const READ_MS = 60_000;
 const SHOWN_MS = 500;
@@ -18,20 +18,20 @@ export interface Lost {
   readonly byLeader: number;
 }
 
-export class Writers {
-  readonly all: readonly ProbeWriter[];
-  readonly byLeader: readonly ProbeWriter[];
+export class AllPartitionsProducer {
+  readonly all: readonly SinglePartitionProducer[];
+  readonly byLeader: readonly SinglePartitionProducer[];
 
   constructor(
     readonly world: Pick<World, "clock">,
-    readonly brokers: Brokers,
+    readonly brokers: LeaderSearch,
     partitions: number,
     everyMs: number,
   ) {
     const writers = (topic: string, acks: -1 | 1) =>
       Array.from(
         { length: partitions },
-        (_, partition) => new ProbeWriter(world, brokers, { topic, partition, acks, everyMs }),
+        (_, partition) => new SinglePartitionProducer(world, brokers, { topic, partition, acks, everyMs }),
       );
     this.all = writers(TOPICS.all, -1);
     this.byLeader = writers(TOPICS.byLeader, 1);
@@ -51,12 +51,12 @@ export class Writers {
     return { byAll, byLeader };
   }
 
-  async #lost(writers: readonly ProbeWriter[]): Promise<number> {
+  async #lost(writers: readonly SinglePartitionProducer[]): Promise<number> {
     const counts = await Promise.all(writers.map((one) => this.#lostOf(one)));
     return counts.reduce((sum, one) => sum + one, 0);
   }
 
-  async #lostOf({ stream: { topic, partition }, acknowledged }: ProbeWriter): Promise<number> {
+  async #lostOf({ stream: { topic, partition }, acknowledged }: SinglePartitionProducer): Promise<number> {
     const expected = [...acknowledged];
     const count = async () =>
       missing(expected, await readBack(this.brokers, { topic, partition, withinMs: READ_MS })).length;

@@ -4,14 +4,14 @@
  * API versions are not negotiated.
  */
 import { BrokerConnection, ConnectionLost } from "../../../../client/connection/connection.js";
-import type { Message } from "../../../../protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../../protocol/wire/message.js";
 import { NetworkFault, type Remote } from "../../../../platform/world/network.js";
-import type { World } from "../../../../platform/world/side-effects-interface.js";
+import type { World } from "../../../../platform/world/world.js";
 
 const RESPONSE_MAX_BYTES = 64 << 20;
 const CONNECT_MS = 1_000;
 
-export class BrokerLink {
+export class BrokerConnectionPool {
   readonly #open = new Set<BrokerConnection>();
   readonly #idle = new Set<BrokerConnection>();
 

@@ -3,8 +3,8 @@ import { NO_UUID, type Uuid } from "../../../../platform/base/branded-id-types.j
 import { ClusterMetadata, type PartitionLeader } from "../../../../client/connection/cluster-metadata.js";
 import { MetadataRequest, MetadataResponse } from "../../../../protocol/wire/messages/03-metadata.js";
 import type { Remote } from "../../../../platform/world/network.js";
-import type { World } from "../../../../platform/world/side-effects-interface.js";
-import { BrokerLink } from "./broker-connection-pool.js";
+import type { World } from "../../../../platform/world/world.js";
+import { BrokerConnectionPool } from "./broker-connection-pool.js";
 
 const REQUEST_TIMEOUT_MS = 250;
 const RETRY_MS = 10;
@@ -13,18 +13,18 @@ export interface Leader extends PartitionLeader {
   readonly topicId: Uuid;
 }
 
-export class Brokers {
-  readonly #links: ReadonlyMap<number, BrokerLink>;
+export class LeaderSearch {
+  readonly #links: ReadonlyMap<number, BrokerConnectionPool>;
 
   /** @param addresses by node id */
   constructor(
     readonly world: Pick<World, "network" | "clock">,
     addresses: ReadonlyMap<number, Remote>,
   ) {
-    this.#links = new Map([...addresses].map(([id, address]) => [id, new BrokerLink(world, address)]));
+    this.#links = new Map([...addresses].map(([id, address]) => [id, new BrokerConnectionPool(world, address)]));
   }
 
-  link(id: number): BrokerLink {
+  link(id: number): BrokerConnectionPool {
     const link = this.#links.get(id);
     if (link === undefined) throw new Error(`there is no broker ${id}`);
     return link;
@@ -42,7 +42,7 @@ export class Brokers {
    */
   async nextLeader(topic: string, partition: number, after: number, goesOn: () => boolean): Promise<Leader | null> {
     let found: Leader | null = null;
-    const poll = async (link: BrokerLink): Promise<void> => {
+    const poll = async (link: BrokerConnectionPool): Promise<void> => {
       while (found === null && goesOn()) {
         const leader = newestLeader([await describe(link, topic)], topic, partition);
         if (leader !== null && leader.epoch > after) found ??= leader;
@@ -58,7 +58,7 @@ export class Brokers {
   }
 }
 
-function describe(link: BrokerLink, topic: string): Promise<MetadataResponse | null> {
+function describe(link: BrokerConnectionPool, topic: string): Promise<MetadataResponse | null> {
   const request = { topics: [{ name: topic }], allowAutoTopicCreation: false };
   return link.ask(MetadataRequest, MetadataResponse, request, REQUEST_TIMEOUT_MS);
 }

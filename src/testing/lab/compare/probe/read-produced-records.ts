@@ -3,7 +3,7 @@ import type { Uuid } from "../../../../platform/base/branded-id-types.js";
 import { FetchRequest, FetchResponse } from "../../../../protocol/wire/messages/01-fetch.js";
 import { readBatchHeader, splitBatches } from "../../../../protocol/records/batch.js";
 import { eachRecord } from "../../../../protocol/records/record-reader.js";
-import type { Brokers } from "./leader-search.js";
+import type { LeaderSearch } from "./leader-search.js";
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const PART_BYTES = 4 << 20;
@@ -11,7 +11,7 @@ const AGAIN_MS = 100;
 
 /** @throws Error if the partition cannot be read to its end within `withinMs` */
 export async function readBack(
-  brokers: Brokers,
+  brokers: LeaderSearch,
   { topic, partition, withinMs }: { readonly topic: string; readonly partition: number; readonly withinMs: number },
 ): Promise<ReadonlySet<number>> {
   const { clock } = brokers.world;

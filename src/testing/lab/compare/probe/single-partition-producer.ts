@@ -4,10 +4,10 @@
  */
 import { machineMs } from "../../../../platform/host/cross-process-monotonic-clock.js";
 import { ProduceRequest, ProduceResponse } from "../../../../protocol/wire/messages/00-produce.js";
-import { buildBatch } from "../../../../protocol/records/batch-builder.js";
-import type { World } from "../../../../platform/world/side-effects-interface.js";
+import { buildBatch } from "../../../../protocol/records/build-batch.js";
+import type { World } from "../../../../platform/world/world.js";
 import type { Acknowledged } from "./outages-and-loss.js";
-import type { Brokers, Leader } from "./leader-search.js";
+import type { LeaderSearch, Leader } from "./leader-search.js";
 
 /** A typical client request timeout. A failed leader is detected much sooner. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -23,7 +23,7 @@ export interface Stream {
   readonly everyMs: number;
 }
 
-export class ProbeWriter {
+export class SinglePartitionProducer {
   readonly acknowledged: Acknowledged[] = [];
   #leader: Leader | null = null;
   #isStopped = false;
@@ -31,7 +31,7 @@ export class ProbeWriter {
 
   constructor(
     readonly world: Pick<World, "clock">,
-    readonly brokers: Brokers,
+    readonly brokers: LeaderSearch,
     readonly stream: Stream,
     readonly nowMs: () => number = machineMs,
   ) {}

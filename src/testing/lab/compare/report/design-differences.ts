@@ -4,8 +4,8 @@
  */
 import type { Summary } from "../summarize-measurements.js";
 import { ARM_NAMES, valueText } from "../summary/format-values-and-labels.js";
-import { type Cause, placeText, shareText } from "../summary/performance-gap-attribution.js";
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Cause, causeCaseText, shareText } from "../summary/performance-gap-attribution.js";
+import { type Markup, markup } from "./markup.js";
 
 /** Qualitative descriptions of the designs, without measured figures. */
 const DIFFERENCES: readonly (readonly [string, string])[] = [
@@ -36,13 +36,13 @@ ${
 <caption>Each line is the same arm with one property turned off. Shares need not sum up to 100 %, since causes interact.</caption>
 <thead><tr><th scope="col">Arm</th><th scope="col" class="number">As shipped</th><th scope="col" class="number">Without</th><th scope="col" class="versus">Share of the gap</th></tr></thead>
 <tbody>
-${causes.map((cause, i) => [placeText(causes[i - 1]) === placeText(cause) ? "" : heading(cause), line(cause)])}</tbody></table></div>
+${causes.map((cause, i) => [causeCaseText(causes[i - 1]) === causeCaseText(cause) ? "" : heading(cause), line(cause)])}</tbody></table></div>
 `
 }`;
 }
 
 function heading(cause: Cause): Markup {
-  return markup`<tr class="metric"><th scope="rowgroup" colspan="4">${placeText(cause)}</th></tr>
+  return markup`<tr class="metric"><th scope="rowgroup" colspan="4">${causeCaseText(cause)}</th></tr>
 `;
 }
 

@@ -6,7 +6,7 @@ import { type Phase, PHASES } from "../benchmark-result-types.js";
 import type { Figures, PhaseTime, Row } from "../summary/metric-comparison-row.js";
 import { ARM_NAMES, caseText } from "../summary/format-values-and-labels.js";
 import { drawing } from "./plot-helpers.js";
-import { type Content, type Markup, markup } from "./html-template-tag.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const BARS = { left: 140, right: 690 };
@@ -85,10 +85,10 @@ export function segments(
 function inside(
   name: string,
   phase: Phase,
-  place: { readonly from: number; readonly to: number; readonly y: number },
+  box: { readonly from: number; readonly to: number; readonly y: number },
 ): Content[] {
-  if (textWidth(name) + 8 > place.to - place.from) return [];
-  const at: Point = { x: (place.from + place.to) / 2, y: place.y };
+  if (textWidth(name) + 8 > box.to - box.from) return [];
+  const at: Point = { x: (box.from + box.to) / 2, y: box.y };
   return [text(at, `inside ${phase} middle`, name)];
 }
 

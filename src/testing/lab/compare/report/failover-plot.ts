@@ -10,7 +10,7 @@ import type { Arm, Timeline } from "../benchmark-result-types.js";
 import type { Figures, Row } from "../summary/metric-comparison-row.js";
 import { ARM_NAMES, valueText } from "../summary/format-values-and-labels.js";
 import { apart, drawing, path, sign } from "./plot-helpers.js";
-import { type Markup, markup, type Content } from "./html-template-tag.js";
+import { type Markup, markup, type Content } from "./markup.js";
 
 const SIZE = { width: 760, height: 360 };
 const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };
@@ -28,7 +28,7 @@ export function failoverPlot(rows: readonly Row[]): Markup {
   const y = logarithmic(samples, { from: PLOT.bottom, to: PLOT.top });
   const arms = [...new Set(rows.flatMap(({ figures }) => figures.map(({ arm }) => arm)))];
   const lines = arms.map((arm) => ({ arm, points: medians(rows, arm, x, y) }));
-  const places = apart(
+  const positions = apart(
     lines.map(({ points }) => points[points.length - 1]?.y ?? 0),
     16,
   );
@@ -39,7 +39,7 @@ export function failoverPlot(rows: readonly Row[]): Markup {
     lines.map(({ arm, points }) => path(points, arm)),
     rows.map((row) => row.figures.map((ofArm) => rounds(row, ofArm, x, y))),
     lines.map(({ arm }, i) => {
-      const at = { x: PLOT.right + 14, y: places[i] ?? 0 };
+      const at = { x: PLOT.right + 14, y: positions[i] ?? 0 };
       return markup`${sign(arm, at, ARM_NAMES[arm])}${text({ x: at.x + 10, y: at.y + 4 }, "name", ARM_NAMES[arm])}`;
     }),
   ]);

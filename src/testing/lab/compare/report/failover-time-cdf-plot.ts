@@ -5,7 +5,7 @@ import { line, type Point, text, textWidth } from "../../../../console/drawings/
 import type { Figures, Row } from "../summary/metric-comparison-row.js";
 import { ARM_NAMES, caseText, percentText } from "../summary/format-values-and-labels.js";
 import { drawing, path, sign } from "./plot-helpers.js";
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const LEFT = 62;
@@ -40,8 +40,8 @@ export function distributionPlot(row: Row): Markup {
 function name({ arm, max }: Figures, at: Point, top: number): Markup {
   const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(max)}`;
   const fitsOnLeft = at.x - textWidth(label) > 0;
-  const place = { x: at.x + (fitsOnLeft ? -6 : 6), y: at.y + 3 };
-  return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, fitsOnLeft ? "name end" : "name", label)}`;
+  const position = { x: at.x + (fitsOnLeft ? -6 : 6), y: at.y + 3 };
+  return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(position, fitsOnLeft ? "name end" : "name", label)}`;
 }
 
 function steps({ arm, samples }: Figures, x: Scale, share: Scale): Markup {

@@ -3,7 +3,7 @@ import { counted, thousands } from "../../../../platform/base/plurals.js";
 import type { FaultOutcome } from "../benchmark-result-types.js";
 import { ARM_NAMES } from "../summary/format-values-and-labels.js";
 import { faultArms, gapsMs, gapTexts, worstOutcome } from "../summary/worst-fault-outcome.js";
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 export function faultMatrix(faults: readonly FaultOutcome[]): Markup {
   const arms = faultArms(faults);

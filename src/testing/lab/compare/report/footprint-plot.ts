@@ -4,7 +4,7 @@ import { line, text } from "../../../../console/drawings/svg.js";
 import type { Figures, Row } from "../summary/metric-comparison-row.js";
 import { ARM_NAMES, caseText, valueText } from "../summary/format-values-and-labels.js";
 import { drawing, sign } from "./plot-helpers.js";
-import { type Content, type Markup, markup } from "./html-template-tag.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const BARS = { left: 140, right: 560 };

@@ -5,7 +5,7 @@ import { type Conditions, type Results } from "../benchmark-result-types.js";
 import { DECIDING_ROUNDS } from "../summarize-measurements.js";
 import { MIN_RATIO } from "../summary/statistics.js";
 import { ARM_NAMES, digits, momentText, percentText } from "../summary/format-values-and-labels.js";
-import { type Content, type Markup, markup } from "./html-template-tag.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 /** With fewer rounds only large differences are visible. */
 const FEW_ROUNDS = 5;

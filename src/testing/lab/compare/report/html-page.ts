@@ -16,7 +16,7 @@ import { faultMatrix } from "./fault-matrix.js";
 import { footprintPlot } from "./footprint-plot.js";
 import { howMeasured } from "./how-measured.js";
 import { limits } from "./limitations-section.js";
-import { type Content, Markup, markup } from "./html-template-tag.js";
+import { type Content, Markup, markup } from "./markup.js";
 import { metricsTable } from "./metrics-table.js";
 import { hasPhases, phasesPlot } from "./failover-phases-plot.js";
 import { publishedNumbers } from "./published-benchmarks.js";

@@ -3,7 +3,7 @@ import { thousands } from "../../../../platform/base/plurals.js";
 import type { Results } from "../benchmark-result-types.js";
 import type { Summary } from "../summarize-measurements.js";
 
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 export function limits({ measurements }: Results, { arms }: Summary): Markup {
   const maxPartitions = Math.max(0, ...new Set(measurements.map(({ partitions }) => partitions ?? 0)));

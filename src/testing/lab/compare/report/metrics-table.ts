@@ -11,7 +11,7 @@ import {
   VERSUS_LEGEND,
   versusText,
 } from "../summary/format-values-and-labels.js";
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 export function metricsTable({ arms, compared, rows }: Summary): Markup {
   const base = ARM_NAMES[arms[0] ?? "raft"];
@@ -51,8 +51,8 @@ function versusCell({ versus: all, metric }: Row, arm: Arm): Markup {
 }
 
 /** Formats the ratio's confidence interval, inverted if the displayed factor is. Omitted with too few rounds. */
-function betweenText({ ratio, noise, rounds, verdict }: Versus): string {
+function betweenText({ ratio, noise, rounds, result }: Versus): string {
   if (ratio === null || noise === null || noise === 0 || rounds < DECIDING_ROUNDS) return "";
-  const factor = ratio < 1 && verdict !== "tie" ? 1 / ratio : ratio;
+  const factor = ratio < 1 && result !== "tie" ? 1 / ratio : ratio;
   return `${digits(factor / (1 + noise))} to ${digits(factor * (1 + noise))} times`;
 }

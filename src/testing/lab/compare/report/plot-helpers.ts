@@ -3,7 +3,7 @@
  */
 import type { Point, Size } from "../../../../console/drawings/svg.js";
 import type { Arm } from "../benchmark-result-types.js";
-import { type Content, type Markup, markup } from "./html-template-tag.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 /** @param label  a description for screen readers */
 export function drawing({ width, height }: Size, label: string, content: Content): Markup {
@@ -34,27 +34,27 @@ function shape(arm: Arm, { x, y }: Point): Markup {
 
 /** Spreads positions at least `distance` apart, preserving their order and moving them as little as possible. */
 export function apart(wanted: readonly number[], distance: number): readonly number[] {
-  const order = wanted.map((place, i) => ({ place, i })).sort((a, b) => a.place - b.place || a.i - b.i);
-  const blocks: { places: number[]; start: number }[] = [];
-  for (const { place } of order) {
-    blocks.push({ places: [place], start: place });
+  const order = wanted.map((position, i) => ({ position, i })).sort((a, b) => a.position - b.position || a.i - b.i);
+  const blocks: { positions: number[]; start: number }[] = [];
+  for (const { position } of order) {
+    blocks.push({ positions: [position], start: position });
     joinLast(blocks, distance);
   }
-  const placed = blocks.flatMap(({ places, start }) => places.map((_, i) => start + i * distance));
+  const spread = blocks.flatMap(({ positions, start }) => positions.map((_, i) => start + i * distance));
   const result = [...wanted];
-  order.forEach(({ i }, rank) => (result[i] = placed[rank] ?? 0));
+  order.forEach(({ i }, rank) => (result[i] = spread[rank] ?? 0));
   return result;
 }
 
 /** Merges overlapping blocks, centred on the wanted positions of their members. */
-function joinLast(blocks: { places: number[]; start: number }[], distance: number): void {
+function joinLast(blocks: { positions: number[]; start: number }[], distance: number): void {
   for (;;) {
     const [before, last] = blocks.slice(-2);
-    if (before === undefined || last === undefined || before.start + before.places.length * distance <= last.start)
+    if (before === undefined || last === undefined || before.start + before.positions.length * distance <= last.start)
       return;
-    const places = [...before.places, ...last.places];
-    const start = places.reduce((sum, place, i) => sum + place - i * distance, 0) / places.length;
-    blocks.splice(-2, 2, { places, start });
+    const positions = [...before.positions, ...last.positions];
+    const start = positions.reduce((sum, position, i) => sum + position - i * distance, 0) / positions.length;
+    blocks.splice(-2, 2, { positions, start });
   }
 }
 

@@ -2,7 +2,7 @@
  * Published measurements of the two designs. Each figure was read in its source.
  * Charts without numbers, such as Confluent's for two million partitions, are left out.
  */
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 interface Published {
   readonly what: string;

@@ -5,7 +5,7 @@ import { line, text, textWidth } from "../../../../console/drawings/svg.js";
 import type { Timeline } from "../benchmark-result-types.js";
 import { ARM_NAMES } from "../summary/format-values-and-labels.js";
 import { drawing, sign } from "./plot-helpers.js";
-import { type Markup, markup } from "./html-template-tag.js";
+import { type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const LEFT = 110;
@@ -20,7 +20,7 @@ export function timelinePlot(timeline: Timeline, until: number): Markup {
   const nodes = [...new Set(events.map(({ node }) => node))].sort(byNumber);
   let y = 30;
   const lanes = nodes.map((node) => {
-    const labels = placed(merged(events.filter((event) => event.node === node)), x);
+    const labels = layOutLabels(merged(events.filter((event) => event.node === node)), x);
     const at = y;
     y += Math.max(1, ...labels.map(({ row }) => row + 1)) * ROW + 8;
     return lane(node, timeline.arm, labels, at);
@@ -62,20 +62,20 @@ interface Label {
 }
 
 /** Places each label next to its marker in the first free row. If no row is free, only the marker is drawn. */
-function placed(events: readonly Event[], x: Scale): readonly Label[] {
+function layOutLabels(events: readonly Event[], x: Scale): readonly Label[] {
   const taken: { readonly from: number; readonly to: number }[][] = [];
   return events.map(({ atMs, event, count }) => {
     const when = atMs === 0 ? "" : `, ${measuredDurationText(atMs)}`;
     const label = `${event}${count === 1 ? "" : ` ${count} times`}${when}`;
-    const place = x.at(atMs);
-    const isLeft = place + textWidth(label) + 12 > WIDTH;
-    const from = isLeft ? place - textWidth(label) - 12 : place - 6;
-    const to = isLeft ? place + 6 : place + textWidth(label) + 12;
+    const position = x.at(atMs);
+    const isLeft = position + textWidth(label) + 12 > WIDTH;
+    const from = isLeft ? position - textWidth(label) - 12 : position - 6;
+    const to = isLeft ? position + 6 : position + textWidth(label) + 12;
     let row = 0;
     while (row < MAX_ROWS && (taken[row] ?? []).some((other) => from < other.to && to > other.from)) row++;
     if (row < MAX_ROWS) taken[row] = [...(taken[row] ?? []), { from, to }];
     return {
-      x: place,
+      x: position,
       row: row < MAX_ROWS ? row : 0,
       label: row < MAX_ROWS ? label : "",
       isLeft,

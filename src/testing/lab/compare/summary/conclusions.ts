@@ -24,9 +24,9 @@ function failover(summary: Summary): readonly string[] {
   const size = row.partitions === null ? "" : ` with ${thousands(row.partitions)} partitions`;
   const times = row.figures.map(({ arm, median }) => `${valueText(median, row.metric.unit)} with ${ARM_NAMES[arm]}`);
   const sentence = `Replacing a ${row.case} controller${size} takes ${listed(times)}`;
-  const verdicts = new Set(row.versus.map(({ verdict }) => verdict));
-  if (verdicts.size === 1 && verdicts.has("tie")) return [`${sentence}: a tie.`];
-  if (verdicts.has("open")) return [`${sentence}. More rounds are needed to tell a small difference from noise.`];
+  const results = new Set(row.versus.map(({ result }) => result));
+  if (results.size === 1 && results.has("tie")) return [`${sentence}: a tie.`];
+  if (results.has("open")) return [`${sentence}. More rounds are needed to tell a small difference from noise.`];
   return [`${sentence}.`, ...mainPhase(row), ...mainCause(summary.causes, row)];
 }
 
@@ -41,7 +41,7 @@ const PHASE_WORDS: { readonly [phase in Phase]: string } = {
 
 /** The phase with the largest share of the difference. */
 function mainPhase({ figures, base, versus }: Row): readonly string[] {
-  const gap = versus.find(({ verdict }) => verdict !== "tie");
+  const gap = versus.find(({ result }) => result !== "tie");
   const [from, to] = [base, gap?.arm].map((arm) => figures.find((one) => one.arm === arm));
   if (from === undefined || to === undefined || to.median <= from.median) return [];
   const inPhase = (phases: Row["figures"][number]["phases"], phase: Phase) =>
@@ -60,7 +60,7 @@ function mainPhase({ figures, base, versus }: Row): readonly string[] {
  * partition count with a significant cause.
  */
 function mainCause(causes: readonly Cause[], row: Row): readonly string[] {
-  const gap = row.versus.find(({ verdict }) => verdict !== "tie");
+  const gap = row.versus.find(({ result }) => result !== "tie");
   const [main] = causes
     .filter((one) => one.metric === row.metric && one.case === row.case)
     .filter((one) => one.arm === gap?.arm || one.against === gap?.arm)
@@ -76,11 +76,11 @@ function mainCause(causes: readonly Cause[], row: Row): readonly string[] {
 
 /** Counts wins, losses and ties. Used if no controller failover was measured. */
 function tally({ arms, rows }: Summary): readonly string[] {
-  const verdicts = rows.flatMap(({ versus }) => versus.map(({ verdict }) => verdict));
+  const results = rows.flatMap(({ versus }) => versus.map(({ result }) => result));
   const [first] = arms;
-  if (first === undefined || verdicts.length === 0) return [];
-  const count = (verdict: string) => verdicts.filter((one) => one === verdict).length;
-  const decided = verdicts.length - count("open");
+  if (first === undefined || results.length === 0) return [];
+  const count = (result: string) => results.filter((one) => one === result).length;
+  const decided = results.length - count("open");
   if (decided === 0) return ["There were too few rounds to compare."];
   return [
     `${ARM_NAMES[first]} wins ${count("worse")} of ${decided} comparisons, loses ${count("better")}, and ${count("tie")} are ties.`,
@@ -93,7 +93,7 @@ function againstThemselves({ arms, rows }: Summary): readonly string[] {
     const found = rows.flatMap(({ itself }) => itself.filter((one) => one.arm === arm));
     const ratios = found.flatMap(({ ratio }) => (ratio === null ? [] : [ratio]));
     if (ratios.length === 0) return [];
-    const ties = found.filter(({ verdict }) => verdict === "tie").length;
+    const ties = found.filter(({ result }) => result === "tie").length;
     const { min: smallest, max: largest } = range(ratios);
     return [
       `${ARM_NAMES[arm]} against itself: ${ties} of ${found.length} comparisons are ties, with ratios from ${digits(smallest)} to ${digits(largest)}.`,

@@ -47,7 +47,7 @@ export function explainDifferences({ arms, rows }: Summary): readonly { titles: 
   if (arms[0] !== "raft" || arms.length < 2) return [];
   const isLarge = (ratio: number | null) => ratio === null || Math.max(ratio, 1 / ratio) >= LARGE_RATIO;
   const differs = ({ versus }: Row) =>
-    versus.some(({ verdict, ratio }) => (verdict === "open" ? isLarge(ratio) : verdict !== "tie"));
+    versus.some(({ result, ratio }) => (result === "open" ? isLarge(ratio) : result !== "tie"));
   const metrics = [...new Set(rows.filter(differs).map(({ metric }) => metric))];
   return [...new Set(metrics.map(({ id }) => CAUSES[id]))].map((cause) => ({
     titles: metrics.flatMap(({ id, title }) => (CAUSES[id] === cause ? title : [])).join("; "),

@@ -38,9 +38,9 @@ export function percentText(part: number): string {
 }
 
 /** Formats a comparison such as "13x worse" or "tie", or "1.3x worse?" if there are too few rounds to decide. */
-export function versusText({ ratio, verdict }: Versus, { better }: Pick<Metric, "better">): string {
-  if (verdict === "tie") return "tie";
-  if (verdict !== "open") return ratio === null ? verdict : `${factorText(ratio)} ${verdict}`;
+export function versusText({ ratio, result }: Versus, { better }: Pick<Metric, "better">): string {
+  if (result === "tie") return "tie";
+  if (result !== "open") return ratio === null ? result : `${factorText(ratio)} ${result}`;
   if (ratio === null) return "?";
   return `${factorText(ratio)} ${ratio > 1 === (better === "more") ? "better" : "worse"}?`;
 }

@@ -33,7 +33,7 @@ export interface PhaseTime {
 }
 
 /** `open`: measured in too few rounds to decide. */
-export type Verdict = "better" | "worse" | "tie" | "open";
+export type ComparisonResult = "better" | "worse" | "tie" | "open";
 
 /** One arm, compared with the first one. */
 export interface Versus {
@@ -44,5 +44,5 @@ export interface Versus {
   readonly noise: number | null;
   /** The number of rounds in which both arms were measured. */
   readonly rounds: number;
-  readonly verdict: Verdict;
+  readonly result: ComparisonResult;
 }

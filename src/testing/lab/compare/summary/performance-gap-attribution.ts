@@ -36,7 +36,7 @@ export function causesOf(
     const base = rows[i]?.base;
     const gaps = (rows[i]?.versus ?? [])
       .filter(({ arm }) => arm !== base)
-      .filter(({ verdict }) => verdict === "better" || verdict === "worse");
+      .filter(({ result }) => result === "better" || result === "worse");
     if (base === undefined || gaps.length === 0) return [];
     return switches(group).flatMap(({ arm, without }) => {
       const others = arm === base ? gaps.map((gap) => gap.arm) : gaps.some((gap) => gap.arm === arm) ? [base] : [];
@@ -86,11 +86,11 @@ export function isClear({ share, noise }: Cause): boolean {
 // ---- formatting
 
 /** Names the metric and case in which the gap was measured. */
-export function placeText(cause: Cause | undefined): string {
+export function causeCaseText(cause: Cause | undefined): string {
   return cause === undefined ? "" : [cause.metric.title, caseText(cause)].filter((one) => one !== "").join(", ");
 }
 
-/** Formats a cause as one line, shown below the heading from `placeText`. */
+/** Formats a cause as one line, shown below the heading from `causeCaseText`. */
 export function causeText(cause: Cause): string {
   const { arm, without, before, after, metric } = cause;
   const change = `${valueText(after, metric.unit)} instead of ${valueText(before, metric.unit)}`;

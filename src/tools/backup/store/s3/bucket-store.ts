@@ -20,7 +20,7 @@ import {
   type StoredObject,
   StoreError,
 } from "../store.js";
-import { Archive, type Listed } from "./detect-archived-objects.js";
+import { ArchiveDetector, type Listed } from "./archive-detector.js";
 import { S3Client } from "../../../../platform/host/object-store/s3/client.js";
 import { credentialSource } from "../../../../platform/host/object-store/s3/credentials.js";
 import { download } from "../../../../platform/host/object-store/s3/download.js";
@@ -51,7 +51,7 @@ export function openBucket(
   const client = new S3Client(target, source, { http, wallMs, sleep: pause, note: () => undefined, ...tuning });
   return new BucketStore(
     client,
-    new Archive(client, tuning.wallMs ?? wallMs),
+    new ArchiveDetector(client, tuning.wallMs ?? wallMs),
     tuning.partBytes ?? PART_BYTES,
     wordsOf(options),
   );
@@ -88,7 +88,7 @@ class BucketStore implements Store {
 
   constructor(
     private readonly client: S3Client,
-    private readonly archive: Archive,
+    private readonly archive: ArchiveDetector,
     private readonly partBytes: number,
     readonly optionWords: readonly string[],
   ) {

@@ -1,6 +1,6 @@
 /** The topics, records and settings of one sequence on one cluster. Steps call topics "a" and "b", and partitions "a0", "b1". */
 import { randomBytes } from "node:crypto";
-import { buildBatch } from "../../../../../dist/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../../dist/protocol/records/build-batch.js";
 import { Cluster, succeed, until } from "./cluster.mjs";
 
 const GROUP_RESOURCE = 32;

@@ -1,9 +1,9 @@
 /** One client of the cluster, which asks exactly whom the scenario says. What it begins goes on while other steps are taken. */
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
-import type { Message } from "../../../../../src/protocol/wire/message-declaration-dsl.js";
+import type { Message } from "../../../../../src/protocol/wire/message.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
-import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/broker-connection.js";
-import type { World } from "../../../../../src/platform/world/side-effects-interface.js";
+import { type RequestResult, BrokerLink } from "../../../../../src/testing/simulator/workload/broker-link.js";
+import type { World } from "../../../../../src/platform/world/world.js";
 import type { Stage } from "./stage.js";
 
 export const CLIENT = "client";
@@ -19,7 +19,7 @@ const RETRY_MS = 50;
 
 /** One connection to each broker. A broker answers what comes over a connection one by one: who may have to wait long needs a line of its own. */
 export class Line {
-  readonly #links = new Map<number, Promise<Link | string>>();
+  readonly #links = new Map<number, Promise<BrokerLink | string>>();
 
   constructor(
     readonly stage: Stage,
@@ -40,11 +40,11 @@ export class Line {
       : link.ask(request, response, version, value, timeoutMs);
   }
 
-  async #link(node: number): Promise<Link | string> {
+  async #link(node: number): Promise<BrokerLink | string> {
     const known = await this.#links.get(node);
-    if (known instanceof Link && known.isOpen) return known;
+    if (known instanceof BrokerLink && known.isOpen) return known;
     const { name } = this.stage.cluster.node(node).machine;
-    const opening = Link.open(this.world, {
+    const opening = BrokerLink.open(this.world, {
       host: name,
       port: BROKER_PORT,
       clientId: "scenario",

@@ -1,5 +1,5 @@
 /** Commands of ours on the client's machine. */
-import { KafkaClient } from "../../../../../src/client/cluster/single-broker-client.js";
+import { KafkaClient } from "../../../../../src/client/cluster/kafka-client.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
 import type { scenario } from "./scenario.js";
 

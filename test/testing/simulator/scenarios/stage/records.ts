@@ -6,7 +6,7 @@ import {
   InitProducerIdResponse,
 } from "../../../../../src/protocol/wire/messages/22-init-producer-id.js";
 import { splitBatches } from "../../../../../src/protocol/records/batch.js";
-import { buildBatch } from "../../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../../src/protocol/records/build-batch.js";
 import { eachRecord } from "../../../../../src/protocol/records/record-reader.js";
 import { type Client, errorOf, type Pending } from "./client.js";
 import { TOPIC } from "./stage.js";

@@ -1,5 +1,5 @@
 /** The schema registry: calls at the broker that the scenario names, and another program that writes its topic. */
-import { buildBatch, type BatchOptions } from "../../../../../src/protocol/records/batch-builder.js";
+import { buildBatch, type BatchOptions } from "../../../../../src/protocol/records/build-batch.js";
 import { messagesOf } from "../../../../../src/protocol/wire/supported-apis.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import { type Client, errorOf } from "./client.js";

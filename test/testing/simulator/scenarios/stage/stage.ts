@@ -3,7 +3,7 @@
  * while a step waits for something. The same seed and the same steps give the same run.
  */
 import { SimCluster } from "../../../../../src/testing/simulator/cluster/cluster.js";
-import type { Probes } from "../../../../../src/testing/simulator/probes/dispatch-io-to-probes.js";
+import type { Probes } from "../../../../../src/testing/simulator/probes/probe-observer.js";
 import { describeNode } from "../../../../../src/testing/simulator/cluster-health-checks.js";
 import { INVARIANTS } from "../../../../../src/testing/simulator/invariants/all.js";
 import { type Checker, type Invariant, watchAll } from "../../../../../src/testing/simulator/invariants/invariant.js";

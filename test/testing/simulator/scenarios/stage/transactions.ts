@@ -14,7 +14,7 @@ import {
   AddPartitionsToTxnResponse,
 } from "../../../../../src/protocol/wire/messages/24-add-partitions-to-txn.js";
 import { EndTxnRequest, EndTxnResponse } from "../../../../../src/protocol/wire/messages/26-end-txn.js";
-import { buildBatch } from "../../../../../src/protocol/records/batch-builder.js";
+import { buildBatch } from "../../../../../src/protocol/records/build-batch.js";
 import { readAll } from "../../../../../src/testing/simulator/workload/decode-fetched-records.js";
 import { type Client, errorOf, Line, type Pending } from "./client.js";
 import { valuesIn } from "./records.js";

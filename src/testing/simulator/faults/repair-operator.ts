@@ -1,0 +1,131 @@
+/**
+ * A simulated human operator who restores offline log directories, as the broker's log message advises. Once the disk
+ * works again, the operator replaces the directory if it is empty, and otherwise restarts the node.
+ */
+import { partitionDirName } from "../../../broker/log/files/file-names.js";
+import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import { same } from "../../../controller/coordination/decide/partition-change.js";
+import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
+import type { SimCluster } from "../cluster/cluster.js";
+import type { Incarnation, SimNode } from "../cluster/node.js";
+import { partitionsOf } from "../find-active-controller.js";
+import { storedSegments } from "../probes/intact-batches.js";
+import type { CorruptionTracker } from "./corruption-tracker.js";
+
+/** The interval between the operator's attempts. */
+const RETRY_INTERVAL_MS = 5_000;
+
+export class RepairOperator {
+  readonly #actedMs = new WeakMap<Incarnation, number>();
+
+  constructor(
+    readonly cluster: SimCluster,
+    readonly corruption: CorruptionTracker,
+  ) {}
+
+  /** Called periodically. */
+  inspect(): void {
+    const { sim, nodes } = this.cluster;
+    for (const node of nodes) {
+      const { current, machine, offlineLogDirs } = node;
+      const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + RETRY_INTERVAL_MS;
+      if (!isDue) continue;
+      if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
+      const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);
+      const { reads, writes, syncs } = machine.disk.faults;
+      if (path === undefined || [reads, writes, syncs].includes("fail")) continue;
+      this.#actedMs.set(current, sim.nowMs);
+      sim.at(sim.nowMs, () => this.#act(node, current, path));
+    }
+  }
+
+  /**
+   * Stands in for `kontiki topics give-up` when a wiped broker was the last eligible replica. The command also
+   * reassigns replicas and skips offsets, which the invariants forbid. Reporting a log that is shorter than any other
+   * elects the same leader, and the invariants still verify that no acknowledged record is lost.
+   */
+  #acceptLoss(node: SimNode, current: Incarnation): void {
+    const { sim } = this.cluster;
+    const services = current.broker?.services;
+    if (services === undefined || !node.isReady || !this.corruption.isCorrupt(node.id)) return;
+    const { coordination, replicas, nodeId } = services;
+    const isMissing = (p: PartitionImage) =>
+      replicas.replica(p.topicId, p.index) === undefined
+        ? replicas.offlineCount > 0
+        : lacksAwaitedDirectory(coordination.image, p, nodeId);
+    const ends = [...partitionsOf(coordination.image)]
+      .filter(([p]) => wasLastEligible(p, nodeId) && isMissing(p))
+      .map(([{ topicId, index }]) => ({ topicId, partition: index, lastEpoch: -1, end: -1 }));
+    if (ends.length === 0) return;
+    this.#actedMs.set(current, sim.nowMs);
+    sim.say(node.machine.name, () => "the operator accepts the loss of its last eligible replicas");
+    current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
+  }
+
+  /**
+   * The first step of accepting a loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one
+   * stays eligible, because its disk could return. Once it has reported the loss, `#acceptLoss` applies.
+   *
+   * This requires file damage on another replica, or a partition without committed records. Otherwise the operator
+   * would hide a bug that makes intact replicas ineligible.
+   */
+  #giveUpEligibility(node: SimNode, current: Incarnation): void {
+    const services = current.broker?.services;
+    if (services === undefined || !this.corruption.isCorrupt(node.id)) return;
+    const { coordination, nodeId } = services;
+    const isOnlyEligible = (p: PartitionImage) => p.leader === null && same([...p.isr, ...p.elr], [nodeId]);
+    const { damaged } = this.corruption.replicas;
+    const wasOtherDamaged = ({ replicas, topicId, index }: PartitionImage) =>
+      replicas.some((id) => id !== nodeId && damaged.wasEverDamaged(id, topicId, index));
+    const lost = [...partitionsOf(coordination.image)]
+      .filter(([p, topic]) => isOnlyEligible(p) && logsOf(node, topic, p).length === 0)
+      .filter(([p, topic]) => wasOtherDamaged(p) || this.#hasNothingCommitted(coordination.image, topic, p))
+      .map(([{ topicId, index }]) => ({ topicId, partition: index }));
+    if (lost.length === 0) return;
+    this.cluster.sim.say(node.machine.name, () => "the operator gives up the only eligible replicas of the lost disk");
+    current.worlds.broker.life.after(0, () => coordination.reportLost(lost));
+  }
+
+  /**
+   * A broker that crashed before it created a new partition's log reports a loss, because a removed log looks the same.
+   * The cluster thus cannot know that the lost disk had no records, but the simulator can: a formerly eligible replica
+   * has all committed records, and a disk is lost only while another replica has them.
+   */
+  #hasNothingCommitted(image: MetadataImage, topic: string, p: PartitionImage): boolean {
+    const isDurable = image.config("topic", topic).get("kontiki.acks.durable") !== "false";
+    const mayHaveLostCache = (id: number) =>
+      !isDurable && this.cluster.sim.effectsAt.has(`${this.cluster.node(id).machine.name} power-lost`);
+    const wasAlwaysEmpty = (id: number) =>
+      !mayHaveLostCache(id) &&
+      logsOf(this.cluster.node(id), topic, p)
+        .flatMap((directory) => storedSegments(directory, "written", null))
+        .every(({ base, content }) => base === 0 && content.size === 0);
+    return formerlyEligible(p).some(wasAlwaysEmpty) || p.replicas.every(wasAlwaysEmpty);
+  }
+
+  #act(node: SimNode, current: Incarnation, path: string): void {
+    const { sim } = this.cluster;
+    const { machine } = node;
+    if (current.process.ended) return;
+    const directory = machine.disk.tree.find(path);
+    const isEmpty = directory?.kind === "directory" && directory.entries.size === 0;
+    if (isEmpty && !node.isReady) return; // the broker does not handle requests yet
+    sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
+    if (!isEmpty) return machine.crash();
+    const { broker } = current.worlds;
+    const replace = async () => {
+      const outcome = await current.broker?.services.replicas.replaceDirectory(path);
+      if (outcome?.ok !== false) return;
+      sim.say(machine.name, () => `the operator is refused: ${outcome.message}`);
+      this.#giveUpEligibility(node, current);
+      this.#acceptLoss(node, current);
+    };
+    broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
+  }
+}
+
+function logsOf({ logDirs, machine }: SimNode, topic: string, { index }: PartitionImage) {
+  return logDirs.flatMap((root) => machine.disk.tree.find(`${root}/${partitionDirName(topic, index)}`) ?? []);
+}

@@ -1,0 +1,50 @@
+/** What a group's ownerships amount to: since when each partition has one reader, and what had none or two. */
+import { expect, test } from "vitest";
+import { coverage, type Ownership } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
+
+const PARTITIONS = 2;
+const owned = (member: string, partition: number, sinceMs: number, untilMs = Infinity): Ownership => ({
+  ...{ member, partition, sinceMs, untilMs, startOffset: 0 },
+});
+
+test("a group that nothing happens to is whole all the time", () => {
+  const ownerships = [owned("a", 0, 5), owned("b", 1, 7)];
+  expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
+    wholeAfterMs: 0,
+    longestUnreadMs: 0,
+    unreadMs: 0,
+    doubledMs: 0,
+  });
+});
+
+test("times without a reader, and with two", () => {
+  const ownerships = [
+    owned("a", 0, 0, 20), // nobody until 50
+    owned("b", 0, 50),
+    owned("b", 1, 0, 60), // two from 40 to 60
+    owned("c", 1, 40),
+    owned("a", 2, 0, 10), // is not asked for
+  ];
+  expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
+    wholeAfterMs: 50,
+    longestUnreadMs: 30,
+    unreadMs: 30,
+    doubledMs: 20,
+  });
+});
+
+test("a handover within one moment leaves no gap", () => {
+  const ownerships = [owned("a", 0, 0, 20), owned("b", 0, 20), owned("b", 1, 0)];
+  expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toMatchObject({ wholeAfterMs: 0, unreadMs: 0 });
+});
+
+test("a partition without a reader at the end", () => {
+  const ownerships = [owned("a", 0, 0, 20), owned("b", 1, 0)];
+  expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
+    wholeAfterMs: null,
+    longestUnreadMs: 80,
+    unreadMs: 80,
+    doubledMs: 0,
+  });
+  expect(coverage([], PARTITIONS, { fromMs: 0, toMs: 10 })).toMatchObject({ wholeAfterMs: null, unreadMs: 20 });
+});
