@@ -15,8 +15,8 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  gate:
-    uses: ./.github/workflows/gate.yml
+  checks:
+    uses: ./.github/workflows/checks.yml
 
   quick-tests:
     strategy:
@@ -26,10 +26,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@6044e13b5dc448c55e2357c09f80417699197238 # v6.2.0
         with:
           node-version: 24
           check-latest: true
@@ -37,36 +37,9 @@ jobs:
         shell: bash
         env:
           KONTIKI_CI_REPORTS: ${{ runner.temp }}/reports
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: ${{ !cancelled() }}
         with:
           name: quick-tests-${{ matrix.os }}-${{ github.run_attempt }}
-          path: ${{ runner.temp }}/reports
-          retention-days: 14
-
-  kind:
-    runs-on: ubuntu-24.04 # includes Docker and kind
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 24
-          check-latest: true
-      - run: docker build -f deploy/Dockerfile -t kontiki:ci .
-      - run: kind create cluster --name kontiki --wait 5m
-      - run: .ci/run install kubernetes
-        env:
-          KONTIKI_KUBE_CONTEXT: kind-kontiki
-          KONTIKI_KUBE_IMAGE: kontiki:ci
-          KONTIKI_CI_REPORTS: ${{ runner.temp }}/reports
-      - run: kind export logs --name kontiki "$RUNNER_TEMP/reports/kind"
-        if: failure()
-      - uses: actions/upload-artifact@v6
-        if: ${{ !cancelled() }}
-        with:
-          name: kind-${{ github.run_attempt }}
           path: ${{ runner.temp }}/reports
           retention-days: 14

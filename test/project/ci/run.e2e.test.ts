@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { fullRuns, WORKFLOWS } from "./workflows.js";
 
 const NOTE_CALL = 'echo "${0##*/} $*" >>"$CALLS"';
 const ONE_CHECK = 'echo "1 0 0" >>"$KONTIKI_CI_COUNTS"';
@@ -220,16 +221,37 @@ test("the soak keeps its failed plans with the reports", () => {
   expect([status, kept.includes("soak-plans/plan.json")]).toEqual([1, true]);
 });
 
-test("the workflows call only steps that exist", () => {
-  const directory = join(__dirname, "../../../.github/workflows");
-  const text = readdirSync(directory).map((name) => readFileSync(join(directory, name), "utf8"));
-  const words =
-    text
-      .join("")
-      .match(/(?<=^[^#\n]*\.ci\/run )[^#\n]+/gm)
-      ?.flatMap((line) => line.trim().split(" ")) ?? [];
-  expect(words).toEqual(expect.arrayContaining(["npm-test", "kubernetes", "soak", "release"]));
+test("--skip omits a step, and rejects an unknown one", () => {
+  const { status, kept } = runWith(["--skip=lint", "--skip=simulator"]);
+  const ran = ["lint", "simulator", "format"].filter((step) => kept.includes(`${step}.step`));
+  expect([status, ran]).toEqual([0, ["format"]]);
+  expect(runWith(["--skip=lnit"])).toMatchObject({ status: 2, calls: [] });
+});
+
+test.each([[[]], [["--full"]]])("--runtime %j runs all tests on the installed Node, and no static check", (more) => {
+  const scripts = {
+    ".ci/newest-node": 'echo "$PWD/other/node"',
+    "other/node": `echo "other Node" >>"$CALLS"; ${NODE}`,
+    "test/harness/released/run.sh": "node released",
+  };
+  expect(runWith(more, scripts).calls).toContain("other Node");
+  const { status, calls, kept } = runWith(["--runtime", ...more], scripts);
+  expect([status, calls.includes("other Node")]).toEqual([0, false]);
+  const tests = ["npm-test", "simulator", "slow-tests", "cluster-tests", "released-data"];
+  const steps = [...tests, "types", "format", "lint", "models", "chart", "image"];
+  expect(steps.filter((step) => kept.includes(`${step}.step`))).toEqual(tests);
+});
+
+test("the workflows call only steps and options that exist", () => {
+  const words = WORKFLOWS.flatMap(fullRuns).flat();
+  expect(words).toEqual(expect.arrayContaining(["npm-test", "kubernetes", "soak", "release", "--full", "--runtime"]));
   // Arguments are checked in order, so --help is reached only if all steps are known.
   expect(runWith([...words, "--help"])).toMatchObject({ status: 0, stderr: "" });
   expect(runWith(["lnit", "--help"]).status).toBe(2);
+});
+
+test("the jobs of the full checks together run every step", () => {
+  const reports = fullRuns("checks.yml").flatMap((words) => runWith(words).kept);
+  const steps = runWith(["--help"]).last?.split(" ").slice(1) ?? [];
+  expect(steps.filter((step) => !reports.includes(`${step}.step`))).toEqual([]);
 });
