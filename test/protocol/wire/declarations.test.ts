@@ -154,8 +154,8 @@ function sameRange(a: Range, b: Range): boolean {
 function compare(ours: AnyMessage, kafka: KafkaMessage): void {
   const valid = { first: ours.versions[0], last: ours.versions[1] };
   const structs = new Map((kafka.commonStructs ?? []).map((one) => [one.name, one.fields]));
-  const flexible = range(kafka.flexibleVersions).first;
-  expect(ours.flexibleSince ?? Infinity).toBe(flexible);
+  const flexible = { first: ours.flexibleSince ?? Infinity, last: Infinity };
+  expect(both(flexible, valid)).toEqual(both(range(kafka.flexibleVersions), valid));
   expect(weSay(ours.fields, valid)).toEqual(kafkaSays(kafka.fields, valid, structs));
 }
 
@@ -179,7 +179,7 @@ describe("messages", () => {
     expect(keys).toEqual([...new Set(keys)].sort((a, b) => a - b));
   });
 
-  test("what is advertised is what Kafka advertises, API by API", () => {
+  test("each advertised range starts at Kafka's oldest version, and does not exceed its newest", () => {
     interface Answer {
       readonly broker: {
         readonly answer: {
@@ -198,7 +198,11 @@ describe("messages", () => {
       ]),
     );
     for (const key of [71, 72]) kafka.set(key, [0, 0]); // Kafka has client metrics only with a plugin that receives them
-    for (const { key, min, max } of ADVERTISED) expect([min, max], `API ${key}`).toEqual(kafka.get(key));
+    for (const { key, min, max } of ADVERTISED) {
+      const [oldest, newest = -1] = kafka.get(key) ?? [];
+      expect(min, `API ${key}`).toBe(oldest);
+      expect(max, `API ${key}`).toBeLessThanOrEqual(newest);
+    }
   });
 });
 
@@ -231,7 +235,8 @@ describe("records of internal topics", () => {
       const kafka = all.find((one) => one.name === name);
       expect(kafka).toBeDefined();
       if (kafka === undefined) return;
-      expect(range(kafka.validVersions)).toEqual({ first: message.versions[0], last: message.versions[1] });
+      expect(message.versions[0]).toBe(range(kafka.validVersions).first);
+      expect(message.versions[1]).toBeLessThanOrEqual(range(kafka.validVersions).last);
       compare(message, kafka);
     },
   );

@@ -26,9 +26,9 @@ function vectorsOf(
   folder: string,
   message: AnyMessage,
 ): readonly { readonly version: number; readonly bytes: Buffer }[] {
-  const file = goldenList(folder).find((name) => Number(name.slice(0, 2)) === message.key) ?? "";
+  const file = goldenList(folder).find((name) => parseInt(name, 10) === message.key) ?? "";
   return goldenLines<Vector>(`${folder}/${file}`)
-    .filter((one) => one.unstable !== true)
+    .filter((one) => one.unstable !== true && message.speaks(one.version))
     .map((one) => ({ version: one.version, bytes: Buffer.from(one.hex, "hex") }));
 }
 

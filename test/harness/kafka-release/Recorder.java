@@ -1,0 +1,25 @@
+/** Entry point of record.mjs. The arguments are the parts to record. */
+public final class Recorder {
+  public static void main(String[] parts) {
+    try {
+      for (String part : parts) {
+        System.err.println("recording " + part);
+        record(part);
+      }
+    } catch (Throwable e) {
+      e.printStackTrace();
+      Runtime.getRuntime().halt(1); // Kafka's threads would keep the JVM alive
+    }
+    Runtime.getRuntime().halt(0);
+  }
+
+  private static void record(String part) throws Exception {
+    switch (part) {
+      case "messages" -> {
+        Declarations.record();
+        Messages.record();
+      }
+      default -> throw new IllegalArgumentException("unknown part " + part);
+    }
+  }
+}
