@@ -157,3 +157,10 @@ test("ACLs do not restrict nodes: replication works when all principals are deni
     await three.close();
   }
 });
+
+test("an ACL for a subnet is rejected, because it would not be enforced", async () => {
+  const deny = { ...READ, resourceName: "subnets", permissionType: 2 };
+  const errors = await create(...["10.0.0.0/8", "2001:db8::/32", "10.0.0.1"].map((host) => ({ ...deny, host })));
+  expect(errors).toEqual(["UNSUPPORTED_VERSION", "UNSUPPORTED_VERSION", "NONE"]);
+  expect((await remove({ resourceNameFilter: "subnets" }))[0]?.matchingAcls).toHaveLength(1);
+});

@@ -51,6 +51,11 @@ export function readRule(requested: Creation): Acl | Outcome {
   return { type, pattern, name, permission, operation, host, principal };
 }
 
+/** Whether Kafka 4.4 interprets this host of an ACL as a subnet (KIP-1276). */
+export function isSubnet(host: string): boolean {
+  return host.includes("/");
+}
+
 /** An ACL's resource fields in responses. */
 export function resourceFields({ type, pattern, name }: Resource) {
   return { resourceType: RESOURCE_CODES[type], resourceName: name, patternType: PATTERN_CODES[pattern] };

@@ -1,5 +1,5 @@
 /** Converts the replayed KRaft metadata to the takeover's types, and finds features that cannot be migrated. */
-import { readRule } from "../../../broker/server/api/acl-conversion.js";
+import { isSubnet, readRule } from "../../../broker/server/api/acl-conversion.js";
 import type { ConfigType } from "../../../controller/metadata/image-interfaces.js";
 import { counted } from "../../../platform/base/plurals.js";
 import { nodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
@@ -29,7 +29,10 @@ const RELEASES = [
 /** Kafka 4.3, whose metadata cache no longer distinguishes a leaderless partition from a deleted one. */
 const SKIPPED_MARKERS_LEVEL = 30;
 const LAST_LEVEL = 33;
-/** From this level, an ACL's host may be a subnet (KIP-1276). Below it, and in Kontiki, such an ACL matches nobody. */
+/**
+ * A broker that supports this level enforces ACLs for subnets (KIP-1276), even at an older metadata version. In earlier
+ * releases, and in Kontiki, such an ACL matches nobody.
+ */
 const SUBNET_LEVEL = 32;
 /** The ZooKeeper migration states that mean no migration, or a finalized one. */
 const SETTLED_MIGRATION: ReadonlySet<number> = new Set([0, 3]);
@@ -132,8 +135,8 @@ function keptOf(state: KraftState, level: number): Findings & { readonly kept: r
   const unsupported: string[] = [];
   for (const acl of state.acls.values()) {
     const rule = readRule({ ...acl, resourcePatternType: acl.patternType });
-    const isSubnet = level >= SUBNET_LEVEL && acl.host.includes("/");
-    const why = "error" in rule ? rule.message : isSubnet ? `the host ${acl.host} is a subnet` : null;
+    const isEnforcedSubnet = Math.max(level, state.supportedLevel) >= SUBNET_LEVEL && isSubnet(acl.host);
+    const why = "error" in rule ? rule.message : isEnforcedSubnet ? `the host ${acl.host} is a subnet` : null;
     if (why !== null) unsupported.push(`${acl.principal} on ${acl.resourceName} (${why})`);
     else if (!("error" in rule)) builder.acl(rule);
   }

@@ -174,6 +174,19 @@ test.each<readonly [string, Files, string, RegExp]>([
     "unsupported-acl",
     /User:x on a .*subnet/,
   ],
+  [
+    "an ACL for a subnet, which a 4.4 broker enforces at any metadata version",
+    logOf([
+      level(30),
+      record(0, kraft.RegisterBrokerRecord, {
+        brokerId: 1,
+        features: [{ name: "metadata.version", maxSupportedVersion: 33 }],
+      }),
+      acl("a", { host: "10.0.0.0/8" }),
+    ]),
+    "unsupported-acl",
+    /subnet/,
+  ],
   ["a rule for an unknown operation", logOf([acl("a", { operation: 15 })]), "unsupported-acl", /operation 15/],
   ["a change of nothing", logOf([change({ leader: 1 })]), "metadata-damaged", /the unknown topic id/],
   ["a topic without partitions", logOf(topic("a").slice(0, 1)), "metadata-damaged", /lacks partition 0/],
