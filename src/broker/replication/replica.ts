@@ -37,6 +37,7 @@ export interface TopicRules {
   readonly logAppendTime: boolean;
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
+  readonly maxRecordBytes: number;
   readonly compression: "producer" | CodecName;
 }
 
@@ -456,6 +457,7 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
     logAppendTime: settings.text("message.timestamp.type") === "LogAppendTime",
     timestampBeforeMaxMs: settings.number("message.timestamp.before.max.ms"),
     timestampAfterMaxMs: settings.number("message.timestamp.after.max.ms"),
+    maxRecordBytes: settings.number("max.decompressed.message.bytes"),
     // Validated when it was set.
     compression:
       compression === "producer" ? "producer" : compression === "uncompressed" ? "none" : (compression as CodecName),

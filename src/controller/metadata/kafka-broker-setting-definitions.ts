@@ -1,8 +1,7 @@
 /**
- * All settings of an Apache Kafka 4.3 broker and its authorizer, plus Kafka 4.4's dead-letter settings. Three defaults
- * differ deliberately. The broker session timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's
- * fetch waits 2 s instead of 500 ms, because updates are sent immediately anyway, and empty fetches are most of an idle
- * cluster's work.
+ * All settings of an Apache Kafka 4.4 broker and its authorizer. Three defaults differ deliberately. The broker session
+ * timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's fetch waits 2 s instead of 500 ms, because
+ * updates are sent immediately anyway, and empty fetches are most of an idle cluster's work.
  */
 import type { BrokerSetting } from "./setting-layers.js";
 
@@ -70,6 +69,7 @@ const TABLE = [
   { name: "follower.fetch.last.tiered.offset.enable", type: "boolean", default: "false", update: "cluster-wide", use: "none" },
   { name: "follower.replication.throttled.rate", type: "long", default: "9223372036854775807", update: "cluster-wide", use: "applied", min: 0 },
   { name: "group.consumer.assignment.interval.ms", type: "int", default: "1000", update: "cluster-wide", use: "applied", min: 0 },
+  { name: "group.consumer.assignor.offload.enable", type: "boolean", default: "true", update: "cluster-wide", use: "none" },
   { name: "group.consumer.assignors", type: "list", default: "uniform,range", update: "read-only", use: "applied", notEmpty: true, pattern: /^(uniform|range|[\w$]+(\.[\w$]+)+)$/ },
   { name: "group.consumer.heartbeat.interval.ms", type: "int", default: "5000", update: "read-only", use: "applied", min: 1 },
   { name: "group.consumer.max.assignment.interval.ms", type: "int", default: "15000", update: "read-only", use: "applied", min: 0 },
@@ -92,8 +92,10 @@ const TABLE = [
   { name: "group.max.size", type: "int", default: "2147483647", update: "read-only", use: "applied", min: 1 },
   { name: "group.min.session.timeout.ms", type: "int", default: "6000", update: "read-only", use: "applied" },
   { name: "group.share.assignment.interval.ms", type: "int", default: "1000", update: "cluster-wide", use: "applied", min: 0 },
+  { name: "group.share.assignor.offload.enable", type: "boolean", default: "true", update: "cluster-wide", use: "none" },
   { name: "group.share.assignors", type: "list", default: "simple", update: "read-only", use: "none", notEmpty: true, pattern: /^(simple|[\w$]+(\.[\w$]+)+)$/ },
   { name: "group.share.delivery.count.limit", type: "int", default: "5", update: "read-only", use: "applied", min: 2, max: 10 },
+  { name: "group.share.dlq.manager.class.name", type: "string", default: "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", update: "read-only", use: "none" },
   { name: "group.share.heartbeat.interval.ms", type: "int", default: "5000", update: "read-only", use: "applied", min: 1 },
   { name: "group.share.initialize.retry.interval.ms", type: "int", default: "30000", update: "read-only", use: "none", min: 1 },
   { name: "group.share.max.assignment.interval.ms", type: "int", default: "15000", update: "read-only", use: "applied", min: 0 },
@@ -114,7 +116,10 @@ const TABLE = [
   { name: "group.share.persister.class.name", type: "string", default: "org.apache.kafka.server.share.persister.DefaultStatePersister", update: "read-only", use: "none" },
   { name: "group.share.record.lock.duration.ms", type: "int", default: "30000", update: "read-only", use: "applied", min: 1000, max: 3600000 },
   { name: "group.share.session.timeout.ms", type: "int", default: "45000", update: "read-only", use: "applied", min: 1 },
+  { name: "group.streams.acceptable.recovery.lag", type: "long", default: "10000", update: "read-only", use: "none", min: 0 },
   { name: "group.streams.assignment.interval.ms", type: "int", default: "1000", update: "cluster-wide", use: "applied", min: 0 },
+  { name: "group.streams.assignor.offload.enable", type: "boolean", default: "true", update: "cluster-wide", use: "none" },
+  { name: "group.streams.assignors", type: "list", default: "sticky", update: "read-only", use: "none" },
   { name: "group.streams.heartbeat.interval.ms", type: "int", default: "5000", update: "read-only", use: "applied", min: 1 },
   { name: "group.streams.initial.rebalance.delay.ms", type: "int", default: "3000", update: "read-only", use: "applied", min: 0 },
   { name: "group.streams.max.assignment.interval.ms", type: "int", default: "15000", update: "read-only", use: "applied", min: 0 },
@@ -122,11 +127,17 @@ const TABLE = [
   { name: "group.streams.max.session.timeout.ms", type: "int", default: "60000", update: "read-only", use: "applied", min: 1 },
   { name: "group.streams.max.size", type: "int", default: "2147483647", update: "read-only", use: "applied", min: 1 },
   { name: "group.streams.max.standby.replicas", type: "int", default: "2", update: "read-only", use: "applied", min: 0 },
+  { name: "group.streams.max.warmup.replicas", type: "int", default: "20", update: "read-only", use: "none", min: 0 },
   { name: "group.streams.min.assignment.interval.ms", type: "int", default: "0", update: "read-only", use: "applied", min: 0 },
   { name: "group.streams.min.heartbeat.interval.ms", type: "int", default: "5000", update: "read-only", use: "applied", min: 1 },
   { name: "group.streams.min.session.timeout.ms", type: "int", default: "45000", update: "read-only", use: "applied", min: 1 },
+  { name: "group.streams.min.task.offset.interval.ms", type: "int", default: "15000", update: "read-only", use: "none", min: 1 },
   { name: "group.streams.num.standby.replicas", type: "int", default: "0", update: "read-only", use: "applied", min: 0 },
+  { name: "group.streams.num.warmup.replicas", type: "int", default: "2", update: "read-only", use: "none", min: 0 },
+  { name: "group.streams.rack.aware.assignment.tags", type: "list", default: "", update: "read-only", use: "none" },
   { name: "group.streams.session.timeout.ms", type: "int", default: "45000", update: "read-only", use: "applied", min: 1 },
+  { name: "group.streams.task.offset.interval.ms", type: "int", default: "60000", update: "read-only", use: "none", min: 1 },
+  { name: "group.streams.topology.description.plugin.class", type: "class", default: null, update: "read-only", use: "none" },
   { name: "initial.broker.registration.timeout.ms", type: "int", default: "60000", update: "read-only", use: "none" },
   { name: "inter.broker.listener.name", type: "string", default: null, update: "read-only", use: "applied", notEmpty: true },
   { name: "internal.metadata.delete.delay.millis", type: "long", default: "60000", update: "read-only", use: "none" },
@@ -184,6 +195,7 @@ const TABLE = [
   { name: "max.connections", type: "int", default: "2147483647", update: "cluster-wide", use: "applied", min: 0 },
   { name: "max.connections.per.ip", type: "int", default: "2147483647", update: "cluster-wide", use: "applied", min: 0 },
   { name: "max.connections.per.ip.overrides", type: "string", default: "", update: "cluster-wide", use: "applied", pattern: ADDRESS_COUNTS },
+  { name: "max.decompressed.message.bytes", type: "int", default: "2147483639", update: "cluster-wide", use: "applied", min: 1, max: 2147483639 },
   { name: "max.incremental.fetch.session.cache.slots", type: "int", default: "1000", update: "read-only", use: "applied", min: 0 },
   { name: "max.request.partition.size.limit", type: "int", default: "2000", update: "read-only", use: "applied", min: 1 },
   { name: "message.max.bytes", type: "int", default: "1048588", update: "cluster-wide", use: "applied", min: 0 },
@@ -289,6 +301,8 @@ const TABLE = [
   { name: "sasl.login.retry.backoff.ms", type: "long", default: "100", update: "read-only", use: "none" },
   { name: "sasl.mechanism.controller.protocol", type: "string", default: "GSSAPI", update: "read-only", use: "none" },
   { name: "sasl.mechanism.inter.broker.protocol", type: "string", default: "GSSAPI", update: "read-only", use: "applied" },
+  { name: "sasl.oauthbearer.allow.unverified.audience", type: "boolean", default: "false", update: "read-only", use: "none" },
+  { name: "sasl.oauthbearer.allow.unverified.issuer", type: "boolean", default: "false", update: "read-only", use: "none" },
   { name: "sasl.oauthbearer.assertion.algorithm", type: "string", default: "RS256", update: "read-only", use: "guard", oneOf: ["ES256", "RS256"], anyCase: true },
   { name: "sasl.oauthbearer.assertion.claim.aud", type: "string", default: null, update: "read-only", use: "guard" },
   { name: "sasl.oauthbearer.assertion.claim.exp.seconds", type: "int", default: "300", update: "read-only", use: "guard", min: 0, max: 86400 },

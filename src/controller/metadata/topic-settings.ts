@@ -1,4 +1,4 @@
-/** All topic settings (Apache Kafka 4.3, Kafka 4.4's dead letters, and Kontiki's own), with their broker synonyms. */
+/** All topic settings (Apache Kafka 4.4 and Kontiki's own), with their broker synonyms. */
 import type { MetadataImage } from "./image-interfaces.js";
 import {
   brokerLayers,
@@ -53,6 +53,7 @@ const TABLE = [
   { name: "local.retention.bytes", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
   { name: "local.retention.ms", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },
   { name: "max.compaction.lag.ms", type: "long", default: "9223372036854775807", min: 1, synonyms: [{ name: "log.cleaner.max.compaction.lag.ms" }] },
+  { name: "max.decompressed.message.bytes", type: "int", default: "2147483639", min: 1, max: 2147483639, synonyms: [{ name: "max.decompressed.message.bytes" }] },
   { name: "max.message.bytes", type: "int", default: "1048588", min: 0, synonyms: [{ name: "message.max.bytes" }] },
   { name: "message.timestamp.after.max.ms", type: "long", default: "3600000", min: 0, synonyms: [{ name: "log.message.timestamp.after.max.ms" }] },
   { name: "message.timestamp.before.max.ms", type: "long", default: "9223372036854775807", min: 0, synonyms: [{ name: "log.message.timestamp.before.max.ms" }] },

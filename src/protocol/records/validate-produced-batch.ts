@@ -30,6 +30,8 @@ import { zstdDecodeReusing } from "./zstd.js";
 export interface ProduceRules {
   /** Topic setting max.message.bytes. */
   readonly maxMessageBytes: number;
+  /** max.decompressed.message.bytes: limits each record of a compressed batch, excluding its length field. */
+  readonly maxRecordBytes?: number;
   /** cleanup.policy contains compact: each record needs a key. */
   readonly compacted: boolean;
   /** message.timestamp.type is LogAppendTime. */
@@ -275,6 +277,7 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
     Number.MAX_SAFE_INTEGER,
     rules.logAppendTime ? Infinity : rules.nowMs + rules.timestampAfterMaxMs,
   );
+  const maxRecordBytes = header.codec === 0 ? Infinity : (rules.maxRecordBytes ?? Infinity);
   let wrongTime = false;
   let maxTimestamp = -1;
   let gapless = true;
@@ -293,6 +296,9 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
   const claimed = header.logAppendTime && (header.maxTimestamp < earliest || header.maxTimestamp > latest);
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) gapless = false;
+    const bytes = cursor.recordEnd - cursor.bodyAt;
+    if (bytes > maxRecordBytes)
+      note(`the record has ${bytes} bytes, max.decompressed.message.bytes allows ${maxRecordBytes}`);
     if (cursor.keyBytes < 0 && rules.compacted) note("a compacted topic requires a key for each record");
     const timestamp = header.baseTimestamp + cursor.timestampDelta;
     if (claimed) noteTime(header.maxTimestamp);

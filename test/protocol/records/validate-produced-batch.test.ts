@@ -223,6 +223,22 @@ describe("sizes", () => {
       "MESSAGE_TOO_LARGE",
     ]);
   });
+  test("max.decompressed.message.bytes limits each record of a compressed batch: below, at, above", () => {
+    // Attributes, two deltas, two lengths and the header count add six bytes to the value.
+    const records = [0, 1].map(() => ({ key: null, value: Buffer.alloc(50) }));
+    const errors = (codec: "gzip" | "none") =>
+      [57, 56, 55].map((maxRecordBytes) =>
+        error(
+          buildBatch(
+            records.map((one, i) => record(i, one)),
+            { codec },
+          ),
+          { maxRecordBytes },
+        ),
+      );
+    expect(errors("gzip")).toEqual(["NONE", "NONE", "INVALID_RECORD"]);
+    expect(errors("none")).toEqual(["NONE", "NONE", "NONE"]);
+  });
   test("holds again for a batch made again", () => {
     const many = Array.from({ length: 50 }, (_, i) => record(i, { value: Buffer.alloc(100) }));
     const packed = buildBatch(many, { codec: "gzip" });

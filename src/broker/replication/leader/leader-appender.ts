@@ -217,6 +217,7 @@ export class LeaderAppender {
     const { rules } = replica;
     return {
       maxMessageBytes: rules.log.maxMessageBytes,
+      maxRecordBytes: rules.maxRecordBytes,
       compacted: rules.compacted,
       keyNeedsSchema: rules.keyNeedsSchema,
       valueNeedsSchema: rules.valueNeedsSchema,
