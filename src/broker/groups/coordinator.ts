@@ -271,7 +271,11 @@ export class GroupCoordinator {
     groupId: string,
     member: Caller,
     offsets: readonly OffsetToCommit[],
-    { producer, addsGroup }: { readonly producer: TransactionalProducer; readonly addsGroup: boolean },
+    {
+      producer,
+      addsGroup,
+      notFound,
+    }: { readonly producer: TransactionalProducer; readonly addsGroup: boolean; readonly notFound: ErrorName },
   ): Promise<readonly ErrorName[]> {
     if (groupId === "") return offsets.map(() => "INVALID_GROUP_ID");
     const { items, errors } = this.#plan(offsets, { expireMs: -1 });
@@ -286,7 +290,7 @@ export class GroupCoordinator {
     const { producerId, producerEpoch } = producer;
     const transaction = { producerId, producerEpoch, guard: verified.value };
     const error = await new Promise<ErrorName>((resolve) =>
-      context.shard.commitInTransaction(groupId, member, { items, transaction }, resolve),
+      context.shard.commitInTransaction(groupId, member, { items, transaction, notFound }, resolve),
     );
     // A deposed coordinator lacks its successor's markers and generations, so its errors could abort a valid
     // transaction.

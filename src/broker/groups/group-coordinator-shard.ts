@@ -168,12 +168,20 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   commitInTransaction(
     groupId: string,
     caller: Caller,
-    { items, transaction }: { readonly items: readonly CommitItem[]; readonly transaction: WritingTransaction },
+    {
+      items,
+      transaction,
+      notFound,
+    }: {
+      readonly items: readonly CommitItem[];
+      readonly transaction: WritingTransaction;
+      readonly notFound: ErrorName;
+    },
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, transaction, {
       caller,
-      notFound: caller.generation >= 0 ? "ILLEGAL_GENERATION" : null,
+      notFound: caller.generation >= 0 ? notFound : null,
       check: (entry) => checkTransactionalCommit(entry.group, caller, items, this.options.image()),
       reply,
     });

@@ -1,4 +1,4 @@
-/** The error codes of the Kafka protocol (Apache Kafka 4.3), by name. */
+/** The error codes of the Kafka protocol (Apache Kafka 4.4), by name. */
 export const ERROR_CODES = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,
@@ -135,6 +135,9 @@ export const ERROR_CODES = {
   STREAMS_INVALID_TOPOLOGY_EPOCH: 131,
   STREAMS_TOPOLOGY_FENCED: 132,
   SHARE_SESSION_LIMIT_REACHED: 133,
+  GROUP_DELETION_FAILED: 134,
+  STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: 135,
+  CONTROLLER_ID_NOT_REGISTERED: 136,
 } as const;
 
 export type ErrorName = keyof typeof ERROR_CODES;
@@ -144,7 +147,7 @@ const names: ReadonlyMap<number, ErrorName> = new Map(
   Object.entries(ERROR_CODES).map(([name, code]) => [code, name as ErrorName]),
 );
 
-/** Returns the name of an error code, or UNKNOWN_SERVER_ERROR if Kafka 4.3 does not define it. */
+/** Returns the name of an error code, or UNKNOWN_SERVER_ERROR if Kafka 4.4 does not define it. */
 export function errorName(code: number): ErrorName {
   return names.get(code) ?? "UNKNOWN_SERVER_ERROR";
 }

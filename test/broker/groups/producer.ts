@@ -1,4 +1,5 @@
 /** A transactional producer that commits its consumer's offsets, with as much of its transaction coordinator as the group's partition meets. */
+import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import type { Caller } from "../../../src/broker/groups/member.js";
@@ -60,6 +61,7 @@ export class Producer {
     const member = options.member ?? NOBODY;
     const version = options.version ?? (this.rises ? 5 : 3);
     const partitionIndex = options.partition ?? 0;
+    const name = options.topic ?? "t";
     const answer = await this.sim.api.txnOffsetCommit(
       {
         transactionalId: this.name,
@@ -68,10 +70,15 @@ export class Producer {
         producerEpoch: options.epoch ?? this.epoch,
         ...(version < 3
           ? {}
-          : { generationId: member.generation, memberId: member.memberId, groupInstanceId: member.instanceId }),
+          : {
+              generationIdOrMemberEpoch: member.generation,
+              memberId: member.memberId,
+              groupInstanceId: member.instanceId,
+            }),
         topics: [
           {
-            name: options.topic ?? "t",
+            name,
+            topicId: this.sim.topics.find((one) => one.name === name)?.id ?? NO_UUID,
             partitions: [{ partitionIndex, committedOffset: BigInt(offset), committedMetadata: "" }],
           },
         ],

@@ -22,21 +22,34 @@ const ask = async (sim: GroupSim, group = "g") => [
 ];
 
 describe("offsets in a transaction", () => {
-  test.each([5, 4, 3, 2, 0])("are visible after a commit, and never after an abort (version %i)", async (version) => {
-    const { sim, transactions } = await started();
-    const producer = new Producer(sim, transactions, 8n, version >= 5);
-    const commit = async (offset: number) => {
-      producer.hasGroup = true; // AddOffsetsToTxn, which clients send below version 5
-      return await producer.committed(offset, { version });
-    };
-    expect(await commit(10)).toBe("NONE");
-    expect(await ask(sim)).toEqual([-1, "UNSTABLE_OFFSET_COMMIT"]);
-    expect(await sim.now(producer.end("commit"))).toBe("NONE");
-    expect(await ask(sim)).toEqual([10, 10]);
-    expect(await commit(20)).toBe("NONE");
-    expect(await ask(sim)).toEqual([10, "UNSTABLE_OFFSET_COMMIT"]);
-    expect(await sim.now(producer.end("abort"))).toBe("NONE");
-    expect(await ask(sim)).toEqual([10, 10]);
+  test.each([6, 5, 4, 3, 2, 0])(
+    "are visible after a commit, and never after an abort (version %i)",
+    async (version) => {
+      const { sim, transactions } = await started();
+      const producer = new Producer(sim, transactions, 8n, version >= 5);
+      const commit = async (offset: number) => {
+        producer.hasGroup = true; // AddOffsetsToTxn, which clients send below version 5
+        return await producer.committed(offset, { version });
+      };
+      expect(await commit(10)).toBe("NONE");
+      expect(await ask(sim)).toEqual([-1, "UNSTABLE_OFFSET_COMMIT"]);
+      expect(await sim.now(producer.end("commit"))).toBe("NONE");
+      expect(await ask(sim)).toEqual([10, 10]);
+      expect(await commit(20)).toBe("NONE");
+      expect(await ask(sim)).toEqual([10, "UNSTABLE_OFFSET_COMMIT"]);
+      expect(await sim.now(producer.end("abort"))).toBe("NONE");
+      expect(await ask(sim)).toEqual([10, 10]);
+    },
+  );
+
+  test.each([
+    [5, "ILLEGAL_GENERATION", "UNKNOWN_TOPIC_OR_PARTITION"],
+    [6, "GROUP_ID_NOT_FOUND", "UNKNOWN_TOPIC_ID"],
+  ])("version %i reports an unknown group as %s, and an unknown topic as %s", async (version, ofGroup, ofTopic) => {
+    const { producer } = await started();
+    const member = { memberId: "m", instanceId: null, generation: 3 };
+    expect(await producer.committed(1, { version, member })).toBe(ofGroup);
+    expect(await producer.committed(1, { version, topic: "missing" })).toBe(ofTopic);
   });
 
   test("are not aborted by a deposed coordinator that lacks the last marker or generation", async () => {

@@ -147,7 +147,7 @@ function apisSpoken(): string {
     const note =
       shown !== undefined && shown.min < request.versions[0] ? ` (advertised as ${range(shown.min, shown.max)})` : "";
     const kafka = theirs.get(request.key) ?? "none";
-    return [String(request.key), name, versions + note + (kafka === versions ? "" : ` (Kafka 4.3: ${kafka})`)];
+    return [String(request.key), name, versions + note + (kafka === versions ? "" : ` (Kafka 4.4: ${kafka})`)];
   });
   return table(["Key", "API", "Versions"], rows);
 }

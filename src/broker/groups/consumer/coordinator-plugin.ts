@@ -51,7 +51,6 @@ function checkCommit(
   return mayCommit ? "NONE" : "STALE_MEMBER_EPOCH";
 }
 
-/** Validates a transactional offset commit. Producers understand ILLEGAL_GENERATION, but not STALE_MEMBER_EPOCH. */
 function checkTransactionalCommit(
   group: ConsumerGroup,
   caller: Caller,
@@ -60,8 +59,7 @@ function checkTransactionalCommit(
 ): ErrorName {
   // Producers that predate KIP-447 send no member id, and are fenced by their producer epoch.
   if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
-  const error = checkCommit(group, caller, items, topics);
-  return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
+  return checkCommit(group, caller, items, topics);
 }
 
 /** OffsetFetch: a request without a member id is always allowed. */

@@ -64,8 +64,10 @@ export function awaitedOf(group: AnyGroup, memberId: string): Awaited | null {
       const step = nextStep(member?.current, group.targetEpoch);
       return step === "heartbeat" && member?.profile.classic !== null ? "join" : step;
     }
-    case "streams":
-      return nextStep(group.members.get(memberId)?.current, streams.targetEpochOf(group));
+    case "streams": {
+      const current = group.members.get(memberId)?.current;
+      return current?.epoch === streams.AWAY ? "return" : nextStep(current, streams.targetEpochOf(group));
+    }
     case "share":
       return (group.assignments.get(memberId)?.epoch ?? group.targetEpoch) === group.targetEpoch ? null : "heartbeat";
     default:

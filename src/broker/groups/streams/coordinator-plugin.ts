@@ -12,12 +12,10 @@ import { keyOf } from "./task-sets.js";
 const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
   checkCommit,
 
-  /** Producers understand ILLEGAL_GENERATION, but not STALE_MEMBER_EPOCH. */
   checkTransactionalCommit(group, caller, items) {
     // Producers that predate KIP-447 send no member id, and are fenced by their producer epoch.
     if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
-    const error = checkCommit(group, caller, items);
-    return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
+    return checkCommit(group, caller, items);
   },
 
   checkFetch(group, memberId, epoch) {

@@ -26,6 +26,7 @@ export interface StreamsGroup {
   topologyBytes: number; // Includes the memory of `readers` and `configured`.
   targetMetadata: TargetMetadata | null;
   readonly members: SizedMap<string, Member>;
+  readonly instances: Map<string, string>; // static members, KIP-345: instance id to member id
   readonly targets: SizedMap<string, Tasks>; // by member id
   /** For each task, the members that own it in any role or are still revoking it. */
   readonly holders: SizedMap<string, Set<string>>;
@@ -60,6 +61,7 @@ export interface Member {
 }
 
 export interface Profile extends Client {
+  readonly instanceId: string | null;
   readonly rackId: string | null;
   readonly rebalanceTimeoutMs: number;
   readonly topologyEpoch: number;
@@ -70,6 +72,7 @@ export interface Profile extends Client {
 }
 
 export interface CurrentAssignment {
+  /** The member epoch, or AWAY. */
   readonly epoch: number;
   readonly previousEpoch: number;
   /**
@@ -110,6 +113,8 @@ interface TopicPartitions {
   readonly partitions: readonly number[];
 }
 
+/** The epoch of a static member that has left temporarily. It keeps its tasks until its session times out. */
+export const AWAY = -2;
 export const NOT_READY = -1;
 export const NO_METADATA: GroupMetadata = {
   epoch: FIRST_EPOCH,
@@ -121,6 +126,7 @@ export const NO_METADATA: GroupMetadata = {
 export const NO_PROFILE: Profile = {
   clientId: "",
   clientHost: "",
+  instanceId: null,
   rackId: null,
   rebalanceTimeoutMs: -1,
   topologyEpoch: -1,
@@ -147,6 +153,7 @@ export function newStreamsGroup(id: string): StreamsGroup {
     topologyBytes: 0,
     targetMetadata: null,
     members: new SizedMap(memberBytes),
+    instances: new Map(),
     targets: new SizedMap(),
     holders: new SizedMap(holdersBytes),
     readers: new Map(),
@@ -165,7 +172,7 @@ export function bytesOf({ members, targets, holders, topologyBytes }: StreamsGro
 }
 
 function memberBytes(member: Member): number {
-  return SESSION_BYTES + heapBytes(member);
+  return SESSION_BYTES + heapBytes(member) + (member.profile.instanceId === null ? 0 : MAP_ENTRY_BYTES);
 }
 
 function holdersBytes(_holders: unknown, task: string): number {

@@ -2,11 +2,12 @@
  * Handles StreamsGroupHeartbeat, which members use to join, keep their session alive, and leave. The cost of a
  * heartbeat that changes nothing is independent of the group size.
  */
-import { reject, type Charged, type Client, type Found, type Rejection } from "../member.js";
+import { findMember, reject, type Charged, type Client, type Found, type Rejection } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./compute-target-assignment.js";
 import { removalOfMember, type Turn } from "./replayable-state-changes.js";
 import { configure, isCurrent } from "./configure-topology.js";
 import {
+  AWAY,
   epochOf,
   isSettled,
   NO_ASSIGNMENT,
@@ -30,8 +31,9 @@ const WAITING_MS_PER_MEMBER = 2;
 /** A heartbeat request. Null fields are unchanged since the previous heartbeat. */
 export interface Heartbeat extends Client, Charged {
   readonly memberId: string;
-  /** The member epoch, or 0 to join, or -1 to leave. */
+  /** The member epoch, 0 to join, -1 to leave, or AWAY to leave temporarily. */
   readonly epoch: number;
+  readonly instanceId: string | null;
   readonly rackId: string | null;
   readonly rebalanceTimeoutMs: number | null;
   /** Present when a member joins, and already validated. */
@@ -79,7 +81,7 @@ export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn)
   if (profile !== before.profile) turn.changes.make({ of: "profile", id, value: profile });
   // A member has no target if the log accepted only some of the records of its first heartbeat.
   const wasLeftOut = !group.targets.has(id) && epochOf(group) === targetEpochOf(group);
-  bumpEpochIf(profile !== before.profile || wasLeftOut, group, running, turn);
+  bumpEpochIf(affectsAssignment(before.profile, profile) || wasLeftOut, group, running, turn);
   const delay = assignIfDue(group, running, turn);
   const isDone = isStale || isSettled(before.current, group);
   const current = isDone ? before.current : reconcile(group, { ...before, profile }, request.owned);
@@ -115,35 +117,62 @@ export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat)
 
 function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Rejection {
   if (request.shutdown) group.shutdownBy ??= request.memberId; // Honored even if the member was already removed.
-  if (!group.members.has(request.memberId)) return unknown(request.memberId);
-  if (!isLate(group, request)) removeMember(group, request.memberId, turn);
+  const found = findMember(group, request);
+  if (!found.ok) return found;
+  if (!isLate(group, request)) {
+    if (request.epoch === AWAY) leaveTemporarily(found.member, turn);
+    else removeMember(group, request.memberId, turn);
+  }
   return { ok: true, epoch: request.epoch, heartbeatIntervalMs: 0, assignment: null, statuses: [], missingTopics: [] };
 }
 
-/** A member joins: for the first time, or again after it was fenced. */
-function enter(group: StreamsGroup, { memberId: id }: Heartbeat, { rules }: Turn): Found<Member> {
+/** A static member keeps its assigned tasks, and releases those that it was revoking. */
+function leaveTemporarily({ id, current }: Member, turn: Turn): void {
+  const kept = new Set(eachTask(current.assigned.active).map(keyOf));
+  const assignedIn = new Map([...current.assignedIn].filter(([key]) => kept.has(key)));
+  const away = { epoch: AWAY, previousEpoch: AWAY, state: "stable", revoking: NO_TASKS, assignedIn } as const;
+  turn.changes.make({ of: "current", id, value: { ...current, ...away } });
+}
+
+/** A member joins: for the first time, again after it was fenced, or as the replacement of a static member. */
+function enter(group: StreamsGroup, { memberId: id, instanceId }: Heartbeat, turn: Turn): Found<Member> {
+  const { rules } = turn;
+  const holderId = instanceId === null ? undefined : group.instances.get(instanceId);
+  const holder = holderId === undefined || holderId === id ? undefined : group.members.get(holderId);
+  if (holder?.current.epoch === AWAY) return { ok: true, member: replace(group, holder, id, turn) };
+  if (holder !== undefined)
+    return reject("UNRELEASED_INSTANCE_ID", `Instance id ${instanceId} is in use by member ${holder.id}.`);
   const known = group.members.get(id);
   if (known === undefined && group.members.size >= rules.membersMax)
     return reject("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${rules.membersMax} members.`);
   return { ok: true, member: known ?? { id, profile: NO_PROFILE, current: NO_ASSIGNMENT } };
 }
 
-function find(group: StreamsGroup, { memberId, epoch, owned }: Heartbeat): Found<Member> {
-  const member = group.members.get(memberId);
-  if (member === undefined) return unknown(memberId);
-  const { current } = member;
+/** Transfers a static member's current and target assignments to its new member id. Other members are not affected. */
+function replace(group: StreamsGroup, holder: Member, id: string, turn: Turn): Member {
+  if (group.members.has(id)) removeMember(group, id, turn); // Its own tasks must be reassigned.
+  const target = group.targets.get(holder.id);
+  const member: Member = { id, profile: holder.profile, current: { ...holder.current, epoch: 0, previousEpoch: 0 } };
+  for (const change of removalOfMember(holder.id)) turn.changes.make(change);
+  turn.changes.make({ of: "profile", id, value: member.profile });
+  if (target !== undefined) turn.changes.make({ of: "target", id, value: target });
+  turn.changes.make({ of: "current", id, value: member.current });
+  return member;
+}
+
+function find(group: StreamsGroup, request: Heartbeat): Found<Member> {
+  const found = findMember(group, request);
+  if (!found.ok) return found;
+  const { epoch, owned } = request;
+  const { current } = found.member;
   const hasMissedResponse = epoch === current.previousEpoch && owned !== null && includes(current.assigned, owned);
-  if (epoch === current.epoch || hasMissedResponse) return { ok: true, member };
+  if (epoch === current.epoch || hasMissedResponse) return found;
   const message = `The member is at epoch ${current.epoch}, not ${epoch}: release all tasks and rejoin.`;
   return reject("FENCED_MEMBER_EPOCH", message);
 }
 
-function unknown(memberId: string): Rejection {
-  return reject("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`);
-}
-
 /**
- * The first member's topology becomes the group's. As in Kafka 4.3 it cannot be replaced, not even in an empty group.
+ * The first member's topology becomes the group's. As in Kafka it cannot be replaced, not even in an empty group.
  */
 function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Running | Rejection {
   if (group.topology === null && sent !== null) turn.changes.make({ of: "topology", value: sent });
@@ -176,16 +205,25 @@ function profileFrom(before: Profile, request: Heartbeat): Profile {
   const after: Profile = {
     clientId: request.clientId,
     clientHost: request.clientHost,
+    instanceId: request.instanceId ?? before.instanceId,
     rackId: request.rackId ?? before.rackId,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs ?? before.rebalanceTimeoutMs,
     topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
     processId: request.processId ?? before.processId,
-    endpoint: request.endpoint ?? before.endpoint,
+    endpoint: request.epoch === 0 ? request.endpoint : (request.endpoint ?? before.endpoint),
     clientTags: request.clientTags ?? before.clientTags,
   };
-  const isSame = (name: keyof Profile) =>
-    after[name] === before[name] || JSON.stringify(after[name]) === JSON.stringify(before[name]);
-  return (Object.keys(after) as (keyof Profile)[]).every(isSame) ? before : after;
+  return differ(before, after, Object.keys(after) as (keyof Profile)[]) ? after : before;
+}
+
+/** A static member may return with another client id, host or endpoint without causing a rebalance. */
+function affectsAssignment(before: Profile, after: Profile): boolean {
+  if (after.instanceId === null) return after !== before;
+  return differ(before, after, ["topologyEpoch", "rackId", "clientTags", "processId"]);
+}
+
+function differ(a: Profile, b: Profile, fields: readonly (keyof Profile)[]): boolean {
+  return fields.some((name) => a[name] !== b[name] && JSON.stringify(a[name]) !== JSON.stringify(b[name]));
 }
 
 function intervalOf(group: StreamsGroup, { configured }: Running, waitMs: number, { rules }: Turn): number {

@@ -110,15 +110,25 @@ function decodeTargetMetadata(bytes: Uint8Array): TargetMetadata {
 }
 
 function encodeProfile({ endpoint, ...rest }: Profile): Uint8Array {
-  const value = { ...rest, instanceId: null, userEndpoint: endpoint };
+  const value = { ...rest, userEndpoint: endpoint };
   return encodeVersioned(declared.StreamsGroupMemberMetadataValue, VERSION, value);
 }
 
 function decodeProfile(bytes: Uint8Array): Profile {
   const read = decodeVersioned(declared.StreamsGroupMemberMetadataValue, bytes, "read-last");
-  const { clientId, clientHost, rackId, rebalanceTimeoutMs, topologyEpoch, processId, clientTags } = read;
+  const { clientId, clientHost, instanceId, rackId, rebalanceTimeoutMs, topologyEpoch, processId, clientTags } = read;
   const endpoint = read.userEndpoint;
-  return { clientId, clientHost, rackId, rebalanceTimeoutMs, topologyEpoch, processId, endpoint, clientTags };
+  return {
+    clientId,
+    clientHost,
+    instanceId,
+    rackId,
+    rebalanceTimeoutMs,
+    topologyEpoch,
+    processId,
+    endpoint,
+    clientTags,
+  };
 }
 
 function encodeTarget(target: Tasks): Uint8Array {

@@ -113,7 +113,10 @@ function setTopology(group: StreamsGroup, topology: Topology | null): void {
 }
 
 function setMember(group: StreamsGroup, id: string, member: Member | null): void {
-  const { holders, members } = group;
+  const { holders, instances, members } = group;
+  const [oldInstance, newInstance] = [members.get(id)?.profile.instanceId, member?.profile.instanceId];
+  if (oldInstance != null && instances.get(oldInstance) === id) instances.delete(oldInstance);
+  if (newInstance != null) instances.set(newInstance, id);
   for (const key of keysOf(members.get(id)?.current ?? NO_ASSIGNMENT)) {
     holders.get(key)?.delete(id);
     if (holders.get(key)?.size === 0) holders.delete(key);

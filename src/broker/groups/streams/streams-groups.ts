@@ -35,6 +35,7 @@ export class StreamsGroups implements ModernDriver {
     const group = groupFor(groupId, known, request);
     if ("error" in group) return reply(group);
     const before = group.members.get(request.memberId)?.current;
+    const holderId = request.instanceId === null ? undefined : group.instances.get(request.instanceId);
     const turn = this.#turn(group);
     const outcome = onHeartbeat(group, request, turn);
     if (!outcome.ok) {
@@ -44,6 +45,7 @@ export class StreamsGroups implements ModernDriver {
     const entry = known ?? store.create(groupId);
     const isAdmitted = request.epoch < 0 || writer.admit(entry, turn.changes, request);
     const writeError = writer.write(entry, turn.changes);
+    if (holderId !== undefined && !group.members.has(holderId)) group.sessions.delete(holderId); // It was replaced.
     if (!isLate(group, request)) this.#renew(group, request.memberId, turn, { before, connection: request.connection });
     if (!isAdmitted) return reply(NO_MEMORY);
     if (writeError !== null) return reply(reject(writeError, NOT_WRITTEN));

@@ -18,7 +18,7 @@ import { namedTopic } from "./resolve-offset-request-topic.js";
 export const offsetCommit = handler("OffsetCommit", async (services, request, context) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: generation, topics } = request;
   if (!context.may("read", "group", groupId)) return commitResponse(topics, () => "GROUP_AUTHORIZATION_FAILED");
-  const named = topics.map((topic) => namedTopic(services, context, "read", topic));
+  const named = topics.map((topic) => namedTopic(services, context, "read", topic, 10));
   const retentionMs = context.version <= 4 && request.retentionTimeMs >= 0n ? Number(request.retentionTimeMs) : null;
   return await commitOffsets(topics, named, async (offsets) => {
     const member = { memberId, instanceId, generation, sender: context.memoryClient };

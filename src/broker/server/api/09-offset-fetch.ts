@@ -82,7 +82,7 @@ async function fetchGroup(
     return response("NONE", topics);
   }
 
-  const topics = requested.map((topic) => ({ topic, ...namedTopic(services, context, "describe", topic) }));
+  const topics = requested.map((topic) => ({ topic, ...namedTopic(services, context, "describe", topic, 10) }));
   const allowed = topics.filter(({ error }) => error === null);
   const fetched = await services.groups.fetchOffsets(
     groupId,

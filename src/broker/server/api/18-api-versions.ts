@@ -1,8 +1,9 @@
 /**
- * ApiVersions, versions 0-4: the APIs and versions that this broker supports. Clients send it first.
+ * ApiVersions, versions 0-5: the APIs and versions that this broker supports. Clients send it first.
  *
  *   v3  the client's software (KIP-511), features (KIP-584); nodes of this cluster send their session token in it
  *   v4  features whose minimum is 0 (KAFKA-17011)
+ *   v5  a client that expects another cluster or node at this address must bootstrap again (KIP-1242)
  *
  * Needs no permission. An unsupported version gets a response in version 0 that lists this API's versions; dispatch.ts
  * sends it, since the body cannot be decoded.
@@ -21,6 +22,8 @@ const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 export const apiVersions = handler("ApiVersions", (services, request, context) => {
   context.connection.apiVersionsVersion = context.version;
+  if ((request.clusterId === null) !== (request.nodeId === -1))
+    return { body: { errorCode: errorCode("INVALID_REQUEST") } };
   if (context.version >= 3) {
     if (!SOFTWARE.test(request.clientSoftwareName) || !SOFTWARE.test(request.clientSoftwareVersion))
       return { body: { errorCode: errorCode("INVALID_REQUEST") } };
@@ -33,6 +36,12 @@ export const apiVersions = handler("ApiVersions", (services, request, context) =
   }
   const { image, quorum } = services.coordination;
   const { clusterId, featureLevel, position } = image;
+  // As in Kafka, a SASL client is checked only after it has authenticated. A starting node may not know its cluster id.
+  if (request.clusterId !== null && context.connection.gate?.isOpen !== false) {
+    const isOtherCluster = clusterId !== "" && request.clusterId !== clusterId;
+    if (isOtherCluster || request.nodeId !== services.nodeId)
+      return { body: { errorCode: errorCode("REBOOTSTRAP_REQUIRED") } };
+  }
   const supported = quorum === null ? ADVERTISED.filter((api) => !QUORUM_APIS.has(api.key)) : ADVERTISED;
   return {
     body: {

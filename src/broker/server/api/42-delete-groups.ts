@@ -1,6 +1,7 @@
 /**
- * DeleteGroups, versions 0-2: deletes groups without members, with their offsets. The versions differ in their encoding
- * only.
+ * DeleteGroups, versions 0-3: deletes groups without members, with their offsets.
+ *
+ *   v3  error messages, which Kafka sends only if its topology description plugin fails (KIP-1331)
  *
  * Needs DELETE on each group. A group that is named twice has one result.
  */

@@ -1,14 +1,17 @@
 /**
- * StreamsGroupHeartbeat, version 0: a Kafka Streams thread joins its group with the topology (epoch 0), keeps its
- * session alive, reports its tasks, and leaves (epoch -1). The response has its tasks, the group's statuses, and the
- * endpoints for interactive queries (KIP-1071).
+ * StreamsGroupHeartbeat, versions 0-1: a Kafka Streams thread joins its group with the topology (epoch 0), keeps its
+ * session alive, reports its tasks, and leaves (epoch -1, or -2 for a static member that will return). The response has
+ * its tasks, the group's statuses, and the endpoints for interactive queries (KIP-1071).
+ *
+ *   v1  members report task offsets
  *
  * Needs READ on the group, and DESCRIBE on all topics of the topology. Internal topics are created if the client has
  * CREATE on the cluster or on each of them.
- * Rejected, as in Kafka 4.3: static members, regular expressions for source topics, warm-up tasks, task offsets, and a
- * changed topology.
+ * Rejected, as in Kafka: regular expressions for source topics, and a changed topology.
+ * Not supported: required client tags and topology descriptions (v1), and task offsets, which are ignored.
  */
 import { reject, type Rejection } from "../../groups/member.js";
+import { AWAY } from "../../groups/streams/group.js";
 import { WAITING_INTERVAL_MS, type Heartbeat } from "../../groups/streams/heartbeat.js";
 import { listed, STATUS_CODES } from "../../groups/streams/heartbeat-status-codes.js";
 import { fromLists, toLists } from "../../groups/streams/task-sets.js";
@@ -30,7 +33,8 @@ import { chargePartitions } from "../quotas/partition-mutation-quota.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 
-const LEAVES = -1;
+/** Kafka's default. Without an interval, members would report their task offsets in every heartbeat. */
+const TASK_OFFSET_INTERVAL_MS = 60_000;
 const CLIENT_TAGS_MAX = 100;
 /**
  * Messages quote client input, so they are truncated. A string that is too long to encode would disconnect every member
@@ -60,7 +64,8 @@ export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (ser
         ),
       })),
       ...(assignment && toLists(assignment)),
-      ...(epoch !== LEAVES && {
+      ...(epoch >= 0 && {
+        taskOffsetIntervalMs: TASK_OFFSET_INTERVAL_MS,
         endpointInformationEpoch: endpoints.epoch,
         partitionsByUserEndpoint: endpoints.epoch === request.endpointInformationEpoch ? null : endpoints.list,
       }),
@@ -99,6 +104,7 @@ function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestCont
     clientId: context.clientId ?? "",
     clientHost: `/${context.connection.remoteHost}`,
     sender: context.memoryClient,
+    instanceId: request.instanceId,
     rackId: request.rackId,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? null : request.rebalanceTimeoutMs,
     topology: request.topology && topologyOf(request.topology),
@@ -138,12 +144,9 @@ function checkTopics(topology: Topology, context: RequestContext): Rejection | n
 }
 
 function whatIsUnsupported(request: StreamsGroupHeartbeatRequest): string | null {
-  if (request.instanceId !== null)
-    return "Streams groups do not support static members: remove group.instance.id, or use group.protocol=classic.";
   if (request.topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0) === true)
     return "Streams groups do not support subscribing by regular expression: list the topics, or use group.protocol=classic.";
-  if (request.taskOffsets !== null || request.taskEndOffsets !== null) return "Task offsets are not supported.";
-  return (request.warmupTasks?.length ?? 0) > 0 ? "Warm-up tasks are not supported." : null;
+  return null;
 }
 
 function whatIsWrong(request: StreamsGroupHeartbeatRequest): string | null {
@@ -151,8 +154,10 @@ function whatIsWrong(request: StreamsGroupHeartbeatRequest): string | null {
   const lists = [request.activeTasks, request.standbyTasks, request.warmupTasks];
   if (request.memberId.trim() === "") return "A member id cannot be empty.";
   if (request.groupId.trim() === "") return "A group id cannot be empty.";
+  if (request.instanceId?.trim() === "") return "An instance id cannot be empty.";
   if (request.rackId?.trim() === "") return "A rack id cannot be empty.";
-  if (epoch < LEAVES) return `Invalid member epoch ${epoch}.`;
+  if (epoch < AWAY) return `Invalid member epoch ${epoch}.`;
+  if (epoch === AWAY && request.instanceId === null) return "Only a static member can leave temporarily.";
   if ((request.clientTags?.length ?? 0) > CLIENT_TAGS_MAX)
     return `A member can have at most ${CLIENT_TAGS_MAX} client tags.`;
   if (lists.includes(null) && lists.some((list) => list !== null))

@@ -1,8 +1,11 @@
 /**
- * StreamsGroupDescribe, version 0: describes streams groups, their topologies, and their members' current and target
- * tasks (KIP-1071).
+ * StreamsGroupDescribe, versions 0-1: describes streams groups, their topologies, and their members' current and
+ * target tasks (KIP-1071).
+ *
+ *   v1  the assignor's name (KIP-1357)
  *
  * Needs DESCRIBE on each group, and on all topics of its topology. Groups of other kinds are not found.
+ * Not supported: topology descriptions (v1, KIP-1331), which require a plugin in Kafka.
  */
 import { toLists } from "../../groups/streams/task-sets.js";
 import { topicsOf } from "../../groups/streams/topology.js";
@@ -13,6 +16,8 @@ import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../api-handler-dependencies.js";
 import { eachGroupId } from "./multi-group-requests.js";
 
+const DESCRIPTION_NOT_STORED = 1;
+
 export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (services, request, context) => ({
   body: {
     groups: await eachGroupId(
@@ -21,8 +26,14 @@ export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (servi
       new Set(request.groupIds),
       async (groupId) => {
         const group = await describe(services, context, groupId);
-        if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
-        return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
+        if ("errorCode" in group) return group;
+        return {
+          ...group,
+          ...(request.includeTopologyDescription && { topologyDescriptionStatus: DESCRIPTION_NOT_STORED }),
+          ...(request.includeAuthorizedOperations && {
+            authorizedOperations: authorizedOperations(context, "group", groupId),
+          }),
+        };
       },
     ),
   },
@@ -48,6 +59,7 @@ async function describe(services: BrokerServices, context: RequestContext, group
     groupState: state,
     groupEpoch: epoch,
     assignmentEpoch: targetEpoch,
+    assignorName: "sticky",
     topology,
     members: members.map(({ id, profile: { endpoint, ...profile }, current, target }) => ({
       ...profile,

@@ -17,6 +17,9 @@ export const StreamsGroupMetadataValue = data({ versions: [0, 0], flexibleSince:
   metadataHash: int64(), // a hash of the subscribed topics' metadata, to detect changes
   validatedTopologyEpoch: tagged(0, defaults(-1, int32())),
   lastAssignmentConfigs: tagged(1, nullable(array(keyValue))),
+  // The state of Kafka's topology description plugin (KIP-1331). Kontiki never writes these fields.
+  storedDescriptionTopologyEpoch: tagged(2, defaults(-1, int32())),
+  failedDescriptionTopologyEpoch: tagged(3, defaults(-1, int32())),
 });
 export type StreamsGroupMetadataValue = Infer<typeof StreamsGroupMetadataValue>;
 

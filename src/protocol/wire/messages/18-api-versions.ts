@@ -6,19 +6,22 @@
  *   v2  throttling after the response
  *   v3  flexible; the client's name, features (KIP-511, KIP-584)
  *   v4  features whose minimum is 0 (KAFKA-17011)
+ *   v5  the cluster and node that the client expects (KIP-1242)
  *
  * Kontiki's commands request the broker's status in a tagged field, which other brokers skip. This is the only request
  * that a broker handles before it is ready to serve clients.
  */
-import { array, bool, defaults, float64, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message.js";
+import { array, bool, defaults, float64, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../message.js";
 
-export const ApiVersionsRequest = request({ key: 18, versions: [0, 4], flexibleSince: 3 }, {
+export const ApiVersionsRequest = request({ key: 18, versions: [0, 5], flexibleSince: 3 }, {
   clientSoftwareName: ignorable(since(3, string())),
   clientSoftwareVersion: ignorable(since(3, string())),
+  clusterId: ignorable(since(5, defaults(null, nullable(string())))),
+  nodeId: ignorable(since(5, defaults(-1, int32()))),
   asksStanding: ignorable(since(3, tagged(OWN_TAGS, bool()))),
 });
 
-export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibleSince: 3 }, {
+export const ApiVersionsResponse = response({ key: 18, versions: [0, 5], flexibleSince: 3 }, {
   errorCode: int16(),
   apiKeys: array(struct({
     apiKey: int16(),

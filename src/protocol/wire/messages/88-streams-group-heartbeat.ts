@@ -1,8 +1,10 @@
 /**
  * StreamsGroupHeartbeat, Kafka protocol key 88. A member uses it to join a streams group with its topology, keep its
  * session alive, report its tasks and leave (KIP-1071).
+ *
+ *   v1  task offsets, a 64-bit recovery lag, and requests for a topology description (KIP-1331)
  */
-import { array, bool, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uint16, type Infer } from "../message.js";
+import { array, between, bool, defaults, ignorable, int16, int32, int64, int8, nullable, request, response, since, string, struct, uint16, type Infer } from "../message.js";
 
 export const keyValue = struct({
   key: string(),
@@ -37,7 +39,7 @@ const topicPartition = struct({
   partitions: array(int32()),
 });
 
-export const StreamsGroupHeartbeatRequest = request({ key: 88, versions: [0, 0], flexibleSince: 0 }, {
+export const StreamsGroupHeartbeatRequest = request({ key: 88, versions: [0, 1], flexibleSince: 0 }, {
   groupId: string(),
   memberId: string(),
   memberEpoch: int32(),
@@ -73,15 +75,16 @@ export const StreamsGroupHeartbeatRequest = request({ key: 88, versions: [0, 0],
 });
 export type StreamsGroupHeartbeatRequest = Infer<typeof StreamsGroupHeartbeatRequest>;
 
-export const StreamsGroupHeartbeatResponse = response({ key: 88, versions: [0, 0], flexibleSince: 0 }, {
+export const StreamsGroupHeartbeatResponse = response({ key: 88, versions: [0, 1], flexibleSince: 0 }, {
   throttleTimeMs: int32(),
   errorCode: int16(),
   errorMessage: defaults(null, nullable(string())),
   memberId: string(),
   memberEpoch: int32(),
   heartbeatIntervalMs: int32(),
-  acceptableRecoveryLag: int32(),
+  acceptableRecoveryLagLegacy: between(0, 0, int32()),
   taskOffsetIntervalMs: int32(),
+  acceptableRecoveryLag: ignorable(since(1, defaults(-1n, int64()))), // -1: not supported
   status: nullable(array(struct({
     statusCode: int8(),
     statusDetail: string(),
@@ -89,6 +92,7 @@ export const StreamsGroupHeartbeatResponse = response({ key: 88, versions: [0, 0
   activeTasks: defaults(null, nullable(array(taskIds))),
   standbyTasks: defaults(null, nullable(array(taskIds))),
   warmupTasks: defaults(null, nullable(array(taskIds))),
+  topologyDescriptionRequired: since(1, bool()),
   endpointInformationEpoch: int32(),
   partitionsByUserEndpoint: defaults(null, nullable(array(struct({
     userEndpoint: endpoint,

@@ -1,5 +1,9 @@
-/** StreamsGroupDescribe, Kafka protocol key 89. Streams groups with their topologies and members (KIP-1071). */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../message.js";
+/**
+ * StreamsGroupDescribe, Kafka protocol key 89. Streams groups with their topologies and members (KIP-1071).
+ *
+ *   v1  topology descriptions (KIP-1331), the assignor's name (KIP-1357)
+ */
+import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../message.js";
 import { endpoint, keyValue, taskIds, taskOffset, topicInfo } from "./88-streams-group-heartbeat.js";
 
 const assignment = struct({
@@ -8,13 +12,23 @@ const assignment = struct({
   warmupTasks: array(taskIds),
 });
 
-export const StreamsGroupDescribeRequest = request({ key: 89, versions: [0, 0], flexibleSince: 0 }, {
+const topologyNode = struct({
+  name: string(),
+  nodeType: int8(),
+  sourceTopics: array(string()),
+  sinkTopic: defaults(null, nullable(string())),
+  stores: array(string()),
+  successors: array(string()),
+});
+
+export const StreamsGroupDescribeRequest = request({ key: 89, versions: [0, 1], flexibleSince: 0 }, {
   groupIds: array(string()),
   includeAuthorizedOperations: bool(),
+  includeTopologyDescription: since(1, bool()),
 });
 export type StreamsGroupDescribeRequest = Infer<typeof StreamsGroupDescribeRequest>;
 
-export const StreamsGroupDescribeResponse = response({ key: 89, versions: [0, 0], flexibleSince: 0 }, {
+export const StreamsGroupDescribeResponse = response({ key: 89, versions: [0, 1], flexibleSince: 0 }, {
   throttleTimeMs: int32(),
   groups: array(struct({
     errorCode: int16(),
@@ -51,6 +65,18 @@ export const StreamsGroupDescribeResponse = response({ key: 89, versions: [0, 0]
       isClassic: bool(),
     })),
     authorizedOperations: defaults(-2147483648, int32()),
+    topologyDescription: since(1, defaults(null, nullable(struct({
+      subtopologies: array(struct({
+        subtopologyId: string(),
+        nodes: array(topologyNode),
+      })),
+      globalStores: array(struct({
+        source: topologyNode,
+        processor: topologyNode,
+      })),
+    })))),
+    topologyDescriptionStatus: since(1, int8()), // 0: not requested, 1: not stored, 2: error, 3: available
+    assignorName: ignorable(since(1, defaults(null, nullable(string())))),
   })),
 });
 export type StreamsGroupDescribeResponse = Infer<typeof StreamsGroupDescribeResponse>;

@@ -196,6 +196,15 @@ describe("topics", () => {
 });
 
 describe("the application", () => {
+  test("may report task offsets, and is never asked for a topology description", async () => {
+    const { sim, a } = await started();
+    const offsets = [{ subtopologyId: "0", partition: 0, offset: 5n }];
+    expect(await a.beat({ taskOffsets: offsets, taskEndOffsets: offsets })).toBe("NONE");
+    expect(a.last).toMatchObject({ taskOffsetIntervalMs: 60_000, topologyDescriptionRequired: false });
+    expect(await sim.describe()).toMatchObject({ assignorName: "sticky", topologyDescriptionStatus: 0 });
+    expect(await sim.describe("g", true)).toMatchObject({ topologyDescription: null, topologyDescriptionStatus: 1 });
+  });
+
   test("is asked to shut down until its last member has left", async () => {
     const { a, b } = await started();
     await settle(a, b);
@@ -262,6 +271,8 @@ describe("offsets", () => {
     expect(await both("b0", old, 2)).toEqual(FENCED);
     expect(await both("a0", a.epoch + 1, 0)).toEqual(FENCED);
     expect(await both("gone", a.epoch, 0)).toEqual(["UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID"]);
+    const member = { memberId: "a0", generation: old, instanceId: null };
+    expect(await producer.committed(7, { partition: 2, member, version: 6 })).toBe("STALE_MEMBER_EPOCH");
   });
 
   test("are kept while there are members, and expire with the group after it has been empty for long", async () => {

@@ -24,6 +24,7 @@ import { GroupSim, named } from "../sim.js";
 export type Said = Parameters<typeof StreamsGroupHeartbeatRequest.toBytes>[0];
 export type SentTopology = NonNullable<Said["topology"]>;
 
+const VERSION = 1;
 const SETTINGS = {
   "group.streams.session.timeout.ms": 45_000,
   "group.streams.heartbeat.interval.ms": 5_000,
@@ -74,8 +75,11 @@ export class StreamsSim extends GroupSim {
     );
   }
 
-  async describe(groupId = "g"): Promise<StreamsGroupDescribeResponse["groups"][number]> {
-    const body = { groupIds: [groupId] };
+  async describe(
+    groupId = "g",
+    includeTopologyDescription = false,
+  ): Promise<StreamsGroupDescribeResponse["groups"][number]> {
+    const body = { groupIds: [groupId], includeTopologyDescription };
     const answer = await this.answered(
       this.#ask(streamsGroupDescribe, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, body, 0),
     );
@@ -97,17 +101,20 @@ export class StreamsSim extends GroupSim {
     body: QIn,
     connection: number,
   ): Promise<R> {
-    const bytes = request.toBytes(body, 0);
+    const bytes = request.toBytes(body, VERSION);
     const services = {
       audit: NO_AUDIT,
       groups: this.groups,
       quotas: { accountOf: () => null },
     } as unknown as BrokerServices; // these APIs use no more of it
-    const context = requestContext({ authorizer: this.api.authorizer, clientId: "client" }, { number: connection });
+    const context = requestContext(
+      { authorizer: this.api.authorizer, clientId: "client", version: VERSION },
+      { number: connection },
+    );
     const answer = await handler.handle(services, bytes, context);
     bytes.fill(0xee); // a request's bytes are lent
-    expectKnownErrors(request.key, 0, answer.body);
-    return response.decode(response.toBytes(answer.body as RIn, 0), 0); // the handler's own response type, which its interface hides
+    expectKnownErrors(request.key, VERSION, answer.body);
+    return response.decode(response.toBytes(answer.body as RIn, VERSION), VERSION); // the handler's own response type, which its interface hides
   }
 }
 

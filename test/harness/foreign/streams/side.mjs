@@ -165,11 +165,11 @@ export class Side {
     return errorName((await this.ask("OffsetCommit", body, 9)).topics[0].partitions[0].errorCode);
   }
 
-  async commitInTransaction(memberId, generationId, name, partitionIndex, offset = 1) {
+  async commitInTransaction(memberId, generationIdOrMemberEpoch, name, partitionIndex, offset = 1) {
     const { groupId, producer } = this;
     const topics = [{ name, partitions: [{ partitionIndex, committedOffset: BigInt(offset), committedMetadata: "" }] }];
     await this.#addGroup();
-    const answer = await this.ask("TxnOffsetCommit", { ...producer, groupId, memberId, generationId, topics }, 3);
+    const answer = await this.ask("TxnOffsetCommit", { ...producer, groupId, memberId, generationIdOrMemberEpoch, topics }, 3);
     await this.ask("EndTxn", { ...producer, committed: true }, 3);
     await this.#addGroup(); // is refused until the markers are written
     return errorName(answer.topics[0].partitions[0].errorCode);
