@@ -1,7 +1,7 @@
 /**
- * Runs before each test file, and gives its worker ports that no other draws, also in another run on this machine.
- * A worker owns a block while it holds the UDP port of the block's first number, which ends with the process.
- * `freePorts` and `freeRow` read the block from the environment, and so do the worker's children.
+ * Runs before each test file, and gives its worker a block of ports that no other worker uses, even in another test run
+ * on this machine. A worker owns a block by binding the block's first port over UDP, which is released when the process
+ * exits. `freePorts` and `freeRow` read the block from the environment, and so do the worker's child processes.
  */
 import { createSocket } from "node:dgram";
 
@@ -20,7 +20,8 @@ async function claimBlock(): Promise<void> {
     const block = (process.pid + i) % BLOCKS;
     const first = 10_240 + 500 * block;
     if (!(await holdUdpPort(first))) continue;
-    // All rows together span less than the 1,000 ports by which `kontiki dev` puts its controllers higher.
+    // All consecutive port ranges together span fewer than 1,000 ports, which is the offset of the controller ports in
+    // `kontiki dev`.
     const firstOfRows = 21_000 + 50 * block;
     process.env["TEST_KONTIKI_PORTS"] = `${first}-${first + 500}`;
     process.env["TEST_KONTIKI_ROWS"] = `${firstOfRows}-${firstOfRows + 50}`;

@@ -1,7 +1,7 @@
-/** An integer from 0 on, and below `end`. */
+/** Returns a random integer from 0 (inclusive) to `end` (exclusive). */
 export type Draw = (end: number) => number;
 
-/** Draws that a seed repeats, by mulberry32. */
+/** A seeded, reproducible random number generator (mulberry32). */
 export function drawsFrom(seed: number): Draw {
   let state = seed >>> 0;
   return (end) => {

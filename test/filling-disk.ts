@@ -1,19 +1,22 @@
-/** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
+/**
+ * A disk that is full from a chosen call onward. It models the worst case, as on a copy-on-write file system: even
+ * renames, removals and in-place writes fail.
+ */
 import { override } from "../src/platform/base/method-override-proxy.js";
 import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
 import { retryWhileExhausted } from "../src/platform/world/full-disk.js";
 import type { World } from "../src/platform/world/world.js";
 
 export class FillingDisk {
-  /** Calls that may need room. */
+  /** The number of calls so far that may need disk space. */
   calls = 0;
   isFull = false;
-  /** The call that found it full first, for messages. */
+  /** The first call that found the disk full, for failure messages. */
   struck: string | null = null;
 
   constructor(readonly fullAt = Infinity) {}
 
-  /** @param options.removes removals succeed while it is full */
+  /** @param options.removes whether removals succeed while the disk is full */
   around(world: World, { removes } = { removes: true }): World {
     const { disk } = world;
     const checked = async (what: string, path: string, call: () => Promise<void>) => {
@@ -56,7 +59,10 @@ export class FillingDisk {
   }
 }
 
-/** A process without free descriptors from a chosen `open` on. As on a real node, asynchronous calls wait for one. */
+/**
+ * A process that runs out of file descriptors from a chosen `open` onward. As on a real node, asynchronous calls wait
+ * for a free descriptor.
+ */
 export class CrowdedDisk extends FillingDisk {
   override around(world: World): World {
     const { disk, clock } = world;
@@ -70,7 +76,7 @@ export class CrowdedDisk extends FillingDisk {
     };
     return override(world, {
       disk: override(disk, {
-        openFilesMax: 2, // so that files are opened again often
+        openFilesMax: 2, // A low limit forces files to be reopened often.
         retryCrowded,
         open: (path, options) => (admit(path), disk.open(path, options)),
         syncDirectory: (path) => retryCrowded(() => (admit(path), disk.syncDirectory(path))),
@@ -79,7 +85,10 @@ export class CrowdedDisk extends FillingDisk {
   }
 }
 
-/** The calls at which a test strikes: all with FULL_DISK=all, else every `step`th from `first` on. */
+/**
+ * The calls at which a test injects the fault: all of them with FULL_DISK=all, otherwise every `step`th call starting
+ * at `first`.
+ */
 export function strikes(calls: number, first: number, step: number): readonly number[] {
   const all = Array.from({ length: calls }, (_, i) => i + 1);
   return process.env["FULL_DISK"] === "all" ? all : all.filter((at) => at % step === first % step);

@@ -1,13 +1,13 @@
 /**
- * Golden vectors: bytes that Apache Kafka 4.3.1 wrote. They lie compressed under test/fixtures/golden, each file with `.gz` behind its name;
- * KONTIKI_GOLDEN names another folder of the same layout to read instead (plain or compressed), since vectors with other values exist. So
- * no test may know a value that it did not read here.
+ * Golden vectors: bytes written by Apache Kafka 4.3.1. They are stored compressed under test/fixtures/golden, with a
+ * `.gz` suffix. KONTIKI_GOLDEN selects another directory with the same layout (plain or compressed). Its vectors may
+ * have other values, so tests must read expected values from the vectors instead of hard-coding them.
  *
- *   goldenLines("requests/00-produce.ndjson")   one object a line
+ *   goldenLines("requests/00-produce.ndjson")   one object per line
  *   goldenJson("hashes.json")                   one object
  *   goldenFile("disk/txn-0/00000000000000000000.log")
- *   goldenList("requests")                      names of the files in a folder, without `.gz`, sorted
- *   goldenFolders("disk/broker")                names of the folders in a folder, sorted
+ *   goldenList("requests")                      sorted file names in a directory, without `.gz`
+ *   goldenFolders("disk/broker")                sorted names of subdirectories
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,40 +16,46 @@ import { gunzipSync } from "node:zlib";
 const FIXTURES = join(__dirname, "fixtures");
 const ROOT = process.env["KONTIKI_GOLDEN"] ?? join(FIXTURES, "golden");
 
-/** The bytes of a file. @param path relative to the golden folder */
+/** The bytes of a file. @param path relative to the golden directory */
 export function goldenFile(path: string): Buffer {
   return read(join(ROOT, path));
 }
 
-/** Kafka's own declarations, `messages.json` and `internal-records.json`: no vectors, so they are always ours. */
+/**
+ * Kafka's own declarations, `messages.json` and `internal-records.json`. They are not vectors, so KONTIKI_GOLDEN does
+ * not apply to them.
+ */
 export function kafkaDeclarations<Shape>(name: "messages.json" | "internal-records.json"): Shape {
   return JSON.parse(read(join(FIXTURES, name)).toString("utf8")) as Shape; // the caller knows the file's layout
 }
 
-/** Whole numbers of 16 digits and more come as text, since JSON.parse would round them: compare numbers through `goldenNumber`. */
+/**
+ * Integers of 16 or more digits are returned as strings, because JSON.parse would round them. Use `goldenNumber` to
+ * compare numbers.
+ */
 export function goldenJson<Shape>(path: string): Shape {
   return parse(goldenFile(path).toString("utf8")) as Shape; // the caller knows the file's layout
 }
 
-/** One object for each line; large numbers as in `goldenJson`. */
+/** Returns one object per line. Large integers are handled as in `goldenJson`. */
 export function goldenLines<Line>(path: string): readonly Line[] {
   const text = goldenFile(path).toString("utf8").trimEnd();
   return text === "" ? [] : text.split("\n").map((line) => parse(line) as Line); // the caller knows the file's layout
 }
 
-/** A whole number as bigint, whether it was short enough to stay a number or not. */
+/** Converts an integer to a bigint, whether it was parsed as a number or as a string. */
 export function goldenNumber(value: number | string): bigint {
   return BigInt(value);
 }
 
-/** Names of the files in a folder, without `.gz`, sorted. */
+/** The sorted file names in a directory, without `.gz`. */
 export function goldenList(folder: string): readonly string[] {
   return entries(folder)
     .filter((entry) => entry.isFile())
     .map((entry) => entry.name.replace(/\.gz$/, ""));
 }
 
-/** Names of the folders in a folder, sorted. */
+/** The sorted names of a directory's subdirectories. */
 export function goldenFolders(folder: string): readonly string[] {
   return entries(folder)
     .filter((entry) => entry.isDirectory())

@@ -15,7 +15,7 @@ function onChild(message: unknown): void {
   });
 }
 
-// The nodes of `startCluster` are silent, and so are those of `startTestCluster` without the option `log`.
+// Nodes of `startCluster` log nothing, and neither do nodes of `startTestCluster` without the `log` option.
 vi.mock(import("../src/platform/host/logging/logger.js"), async (importOriginal) => {
   const original = await importOriginal();
   let count = 0;

@@ -1,6 +1,6 @@
 /**
- * A file's suffix says what it starts, and so when it runs. `npm test` runs the projects whose names begin with
- * "quick", and `npm run test:all` runs all. test/project/architecture/suffixes.ts has the rule.
+ * A test file's suffix says what it starts, and therefore when it runs. `npm test` runs the projects whose names begin
+ * with "quick", and `npm run test:all` runs all projects. The rule is in test/project/architecture/suffixes.ts.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";
@@ -49,7 +49,7 @@ export default defineConfig({
     env: { KONTIKI_PROFILE: "none" }, // a developer's current profile may be a production cluster
     maxWorkers: 2,
     setupFiles: ["test/claim-ports.mts"],
-    experimental: { fsModuleCache: true }, // or each project would transform the sources again
+    experimental: { fsModuleCache: true }, // otherwise each project would transform the sources again
     // Only `npm run coverage` enables this. The report is for finding untested code, so it has no threshold.
     coverage: {
       include: ["src/**/*.{ts,tsx}"],

@@ -1,4 +1,4 @@
-/** Rules and passwords as people give them on the command line. */
+/** Command-line options for ACLs and passwords. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { newPassword, typedTwice } from "../../src/cli/new-password.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/acl-options.js";
 import { UsageError } from "../../src/client/cluster/errors.js";
 
-test("the advice for a refused user names the first right of its kind that brokers require", () => {
+test("the advice for a denied user names the first permission that brokers require on the resource type", () => {
   for (const [api, right] of Object.entries(API_PERMISSIONS)) {
     const type = right.slice(right.indexOf(" "));
     expect([api, ACCESS[api as keyof typeof API_PERMISSIONS].find((need) => need.right.endsWith(type))?.right]).toEqual(
@@ -28,14 +28,14 @@ test("the advice for a refused user names the first right of its kind that broke
   expect(advice("o'neil $& co")).toContain("--allow 'o'\\''neil $& co' --cluster");
 });
 
-describe("rules", () => {
+describe("ACLs", () => {
   const short = (words: Parameters<typeof rulesOf>[0]) =>
     rulesOf(words).map(
       ({ permission, principal, operation, type, pattern, name, host }) =>
         `${permission} ${principal} ${operation} ${type} ${pattern} ${name} ${host}`,
     );
 
-  test("every combination is a rule", () => {
+  test("every combination of option values creates an ACL", () => {
     expect(
       short({ allow: ["a", "User:b"], deny: ["*"], operation: ["read"], topic: ["t"], host: ["10.0.0.1"] }),
     ).toEqual([
@@ -45,11 +45,11 @@ describe("rules", () => {
     ]);
     expect(short({ allow: ["a"], operation: ["all"], topic: ["t"], cluster: true, prefixed: true })).toEqual([
       "allow User:a all topic prefixed t *",
-      "allow User:a all cluster literal kafka-cluster *", // it has no name that could go on
+      "allow User:a all cluster literal kafka-cluster *", // the cluster resource has no name to prefix
     ]);
   });
 
-  test("short cuts for producers and consumers are those of kafka-acls.sh", () => {
+  test("the producer and consumer shortcuts match those of kafka-acls.sh", () => {
     expect(short({ allow: ["a"], producer: true, topic: ["t"], transactionalId: ["x"] })).toEqual([
       "allow User:a write topic literal t *",
       "allow User:a describe topic literal t *",
@@ -65,7 +65,7 @@ describe("rules", () => {
     expect(short({ allow: ["a"], producer: true, consumer: true, topic: ["t"], group: ["g"] })).toHaveLength(5);
   });
 
-  test("beside a short cut, whatever is named gets what producers and consumers do with it", () => {
+  test("with a shortcut, each named resource gets the operations that producers and consumers need on it", () => {
     expect(short({ allow: ["a"], consumer: true, topic: ["t"], group: ["g"], transactionalId: ["x"] })).toEqual([
       "allow User:a read topic literal t *",
       "allow User:a describe topic literal t *",
@@ -91,9 +91,9 @@ describe("rules", () => {
     [{ allow: ["a"], operation: ["read"], topic: ["ord*"] }, "begin with ord, use --topic ord --prefixed"],
     [{ allow: ["a"], operation: ["read"], topic: ["ord*"], prefixed: true }, "use --topic ord --prefixed"],
     [{ allow: ["a"], operation: ["read"], topic: ["*-log"] }, "*-log is not a valid topic name"],
-  ] as const)("%j is no rule", (words, wrong) => expect(() => rulesOf(words)).toThrow(wrong));
+  ] as const)("%j is not a valid ACL", (words, wrong) => expect(() => rulesOf(words)).toThrow(wrong));
 
-  test("no option is without effect: it changes the rules, or is refused with a reason", () => {
+  test("every option either changes the ACLs or is rejected with a reason", () => {
     const given = fc.record(
       {
         allow: fc.constant(["a"]),
@@ -125,7 +125,8 @@ describe("rules", () => {
           if (all === "refused") continue;
           for (const option of Object.keys(words) as (keyof typeof words)[]) {
             const hasName = [words.topic, words.group, words.transactionalId].some((names) => names !== undefined);
-            if (option === "prefixed" && words.cluster === true && !hasName) continue; // the cluster has no name that could go on
+            // the cluster resource has no name to prefix
+            if (option === "prefixed" && words.cluster === true && !hasName) continue;
             const { [option]: _, ...others } = words;
             expect(
               outcome(() => read(others)),
@@ -138,7 +139,7 @@ describe("rules", () => {
     );
   });
 
-  test("a star alone means every topic, and a group may have one in its name", () => {
+  test("a lone asterisk matches every topic, and a group name may contain an asterisk", () => {
     expect(short({ allow: ["a"], operation: ["read"], topic: ["*"], group: ["g*"] })).toEqual([
       "allow User:a read topic literal * *",
       "allow User:a read group literal g* *",
@@ -188,14 +189,14 @@ describe("a new password", () => {
     ["pä ss\n", "pä ss"],
     [" x \r\n", " x "],
     ["x", "x"],
-  ])("of a file %j", async (text, password) => expect(await inFile(text)).toBe(password));
+  ])("is read from a file %j", async (text, password) => expect(await inFile(text)).toBe(password));
 
   test.each([
     ["", "is empty"],
     ["\n", "is empty"],
     ["s3cret\ntwo\n", "has several lines"],
     ["x".repeat(5_000), "exceeds the maximum password length"],
-  ])("is not taken from a file %j", async (text, wrong) => {
+  ])("is rejected from a file %j", async (text, wrong) => {
     await expect(inFile(text)).rejects.toThrow(wrong);
     if (text.length > 1) await expect(inFile(text)).rejects.not.toThrow(text.slice(0, 6));
   });

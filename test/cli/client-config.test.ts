@@ -1,4 +1,4 @@
-/** Files that people have for Kafka's tools, as `--command-config` reads them; errors contain no secrets. */
+/** How `--command-config` reads the client configuration files of Kafka's tools. Errors must contain no secrets. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ const SCRAM = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLogi
 const PLAIN = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required";
 const BEARER = "sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
 
-test("a file that says nothing of security", () => {
+test("a file without security settings is accepted", () => {
   expect(read("bootstrap.servers=a:9092", "request.timeout.ms=5000")).toEqual({ file, tls: null, sasl: null });
 });
 
@@ -26,7 +26,7 @@ test.each([
   ["PLAIN", PLAIN],
   ["SCRAM-SHA-256", SCRAM],
   ["SCRAM-SHA-512", SCRAM],
-])("a user and a password for %s", (mechanism, module) => {
+])("a user name and password are read for %s", (mechanism, module) => {
   const lines = [`sasl.mechanism=${mechanism}`, `${module} \\`, '  username="alice" \\', '  password="s3cret";'];
   expect(read("security.protocol=SASL_PLAINTEXT", ...lines).sasl).toEqual({
     mechanism,
@@ -35,7 +35,7 @@ test.each([
   });
 });
 
-test("the administrator as nodes have it, its password from the environment", () => {
+test("the administrator is read from a node's settings, with the password from the environment", () => {
   const lines = ["kontiki.admin.user=alice", "kontiki.admin.password=${env:SECRET_OF_ALICE}"];
   const providers = [
     "config.providers=env",
@@ -48,7 +48,7 @@ test("the administrator as nodes have it, its password from the environment", ()
   });
 });
 
-test("a token, and a file that may have a new one at each login", () => {
+test("a token is read directly, or from a file that may change before each authentication", () => {
   const head = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER"];
   const tokenOf = ({ sasl }: ReturnType<typeof read>) => (sasl?.mechanism === "OAUTHBEARER" ? sasl.token() : null);
   expect(tokenOf(read(...head, `${BEARER} token="a.b.c";`))).toBe("a.b.c");
@@ -91,7 +91,7 @@ test.each([
   [["security.protocl=SSL"], "security.protocl appears to request TLS or SASL"],
   [["topic.blacklist=orders"], "topic.blacklist is not supported"],
   [["ssl.engine.factory.class=com.example.Engine"], "ssl.engine.factory.class names a Java class"],
-])("%j is refused", (lines, wrong) => {
+])("%j is rejected", (lines, wrong) => {
   const attempt = () => read(...lines);
   expect(attempt).toThrow(wrong);
   expect(attempt).not.toThrow("s3cret");
@@ -111,6 +111,6 @@ test("a list of client files is not mistaken for a node without security", () =>
   expect(() => readClientConfig(`${file},${file}`, {}, [])).toThrow("cannot be combined");
 });
 
-test("a file that is not there", () => {
+test("a missing file is an error", () => {
   expect(() => readClientConfig(join(folder, "none"), {}, [])).toThrow(`file ${join(folder, "none")} does not exist`);
 });

@@ -1,4 +1,6 @@
-/** `kontiki topics` and `kontiki status` against a cluster in this process: words for people, data for programs. */
+/**
+ * `kontiki topics` and `kontiki status` against an in-process cluster, with human-readable and machine-readable output.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
 import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
@@ -19,7 +21,7 @@ afterAll(() => cluster.close());
 
 const run = (command: (client: KafkaClient) => Promise<CommandResult>) => withClient(port, command);
 
-test("a topic's life: created, listed, described, altered, deleted", async () => {
+test("a topic is created, listed, described, altered and deleted", async () => {
   expect((await run((client) => listTopics(client, { internal: false }))).text).toBe("no topics");
 
   const created = await run((client) =>
@@ -91,7 +93,7 @@ test("common errors are explained, others have Kafka's name", async () => {
   await expect(run((client) => alterTopic(client, "nowhere", {}))).rejects.toThrow("nothing to change");
 });
 
-test("why a partition is not healthy", () => {
+test("an unhealthy partition is reported with its reason", () => {
   const alive = new Set([1, 2]);
   const why = (leaderId: number, isrNodes: number[], replicaNodes: number[], minIsr = 1) =>
     whyUnhealthy({ leaderId, isrNodes, replicaNodes }, { alive }, minIsr)?.reason ?? null;
@@ -103,11 +105,11 @@ test("why a partition is not healthy", () => {
     "broker 3 is down; broker 2 is catching up; too few in-sync replicas for acks=all",
   );
   expect(why(1, [1, 2], [1, 2, 3], 2)).toBe("broker 3 is down");
-  expect(why(1, [1], [1], 2)).toBeNull(); // more than there are replicas means all of them
+  expect(why(1, [1], [1], 2)).toBeNull(); // a min.insync.replicas above the replica count means all replicas
   expect(why(-1, [3], [1, 3])).toContain("waiting for broker 3");
 });
 
-test("a broker that does not answer leads nothing, and without a quorum leader its ISRs cannot be written with acks=all", () => {
+test("an unresponsive broker leads nothing, and without a quorum leader it blocks acks=all in its ISRs", () => {
   const why = (hasQuorum: boolean, leaderId: number, isrNodes: number[], silent = [2]) =>
     whyUnhealthy(
       { leaderId, isrNodes, replicaNodes: [1, 2, 3] },
@@ -115,7 +117,7 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
       2,
     ) ?? { reason: "healthy", codes: [] };
 
-  // Broker 3 has died first and was noticed; broker 2 has taken the quorum with it.
+  // Broker 3 failed first, and its failure was detected. The failure of broker 2 then cost the quorum its majority.
   const [led, followed] = [why(false, 2, [1, 2]), why(false, 1, [1, 2])];
   expect(led.reason).toBe("leader is not answering: broker 2; broker 3 is down");
   expect(followed.reason).toBe(
@@ -125,7 +127,7 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
     "3 of 3 partitions are under-replicated, 1 of them cannot be read or written, 2 of them cannot be written with acks=all",
   );
 
-  // Both have died at once: the cluster's own view is that all is well.
+  // Both brokers failed together, so the cluster metadata still shows them as healthy.
   const both = [1, 2, 3].map((leader) => why(false, leader, [1, 2, 3], [3, 2]));
   expect(both.map(({ reason }) => reason)).toEqual([
     "brokers 2, 3 are not answering; acks=all waits until the quorum has a leader",
@@ -136,7 +138,8 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
     "3 of 3 partitions are under-replicated, 2 of them cannot be read or written, 1 of them cannot be written with acks=all",
   );
 
-  // A quorum removes the silent broker soon, or it is silent only here: writing is neither promised nor denied.
+  // Either the quorum will soon remove the unresponsive broker, or only this client cannot reach it. The report
+  // therefore makes no claim about writes.
   expect(why(true, 1, [1, 2, 3], [2, 3]).reason).toBe("healthy");
   expect(why(true, 1, [1, 2]).reason).toBe("broker 3 is down; broker 2 is not answering");
   expect(clientImpact([why(true, 1, [1, 2])], 3)).toBe("1 of 3 partitions is under-replicated");
@@ -180,7 +183,7 @@ const member = (id: number, role: QuorumMember["role"], more: Partial<QuorumMemb
   ...more,
 });
 
-test("a voter that has stopped following is reported, one that is a moment behind is not", () => {
+test("a voter that has stopped replicating is reported, but a briefly lagging voter is not", () => {
   const late = (...members: readonly QuorumMember[]) => laggingVoters({ members });
   expect(
     late(
@@ -198,7 +201,7 @@ test("a voter that has stopped following is reported, one that is a moment behin
   ]);
 });
 
-test("a learner is named, with what to do", () => {
+test("a learner is reported, with advice", () => {
   const notes = (...members: readonly QuorumMember[]) => learnerNotes([member(1, "leader"), ...members]);
   expect(notes(member(2, "voter"))).toEqual([]);
   const [wiped] = notes(member(2, "voter"), member(2, "learner", { directory: "c", state: "returns" }));

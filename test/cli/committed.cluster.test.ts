@@ -1,4 +1,4 @@
-/** `kontiki consume --isolation-level read_committed` shows what applications see that read so. */
+/** `kontiki consume --isolation-level read_committed` shows the records that read_committed applications see. */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
@@ -34,7 +34,7 @@ async function read(committed: boolean) {
   return { values: values.map((one) => one.trim()), notes };
 }
 
-test("aborted records and what follows an open transaction are left out, and the open transaction is noted", async () => {
+test("aborted records and records after an open transaction are omitted, and that transaction is noted", async () => {
   await withClient(port(), (client) => createTopic(client, "pay", { partitions: 1, replicas: 1, configs: [] }));
   const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
   const producer = kafka.producer({ transactionalId: "till", maxInFlightRequests: 1, idempotent: true });
@@ -59,7 +59,7 @@ test("aborted records and what follows an open transaction are left out, and the
   await producer.disconnect();
 });
 
-test("an aborted transaction whose records compaction has taken hides nothing that its producer writes later", () => {
+test("an aborted transaction whose records were compacted away hides no later records of its producer", () => {
   const aborted = new AbortedRecords([{ producerId: 7n, firstOffset: 2n }]);
   const marker = buildMarker({ producerId: 7n, producerEpoch: 0, commit: false, coordinatorEpoch: 0 }, 1);
   const next = buildBatch([{ key: null, value: Buffer.from("x"), timestamp: 1 }], {

@@ -1,4 +1,4 @@
-/** What is offered at the cursor. test/e2e/completion.e2e.test.ts types into the shells themselves. */
+/** The completions offered at the cursor. test/e2e/completion.e2e.test.ts tests them in real shells. */
 import { expect, test } from "vitest";
 import { cursorContext } from "../../src/cli/completion/cursor-context.js";
 import { candidateLines } from "../../src/cli/completion/shells.js";
@@ -44,14 +44,14 @@ test("both long names of an option are offered, and nothing that is hidden", () 
   expect(offered("")).not.toContain("__complete");
 });
 
-test("a command that is added is completed", () => {
+test("a newly added command is completed", () => {
   const more = makeProgram();
   more.command("novel <topic>").option("-f, --input <file>");
   expect(cursorContext(more, ["novel", ""], {}).expected.kind).toBe("topics");
   expect(cursorContext(more, ["novel", "-f", ""], {}).expected.kind).toBe("files");
 });
 
-test("the cluster is that of the line, then of the environment, then the local one", () => {
+test("the cluster is taken from the command line, then the environment, then defaults to the local one", () => {
   const environment = { KONTIKI_BOOTSTRAP: "b:1" };
   expect(place("consume --bootstrap-server=a:1 ", environment).values.get("bootstrap")).toBe("a:1");
   expect(place("consume ", environment).values.get("bootstrap")).toBe("b:1");

@@ -1,4 +1,4 @@
-/** The lines of `kontiki consume`, on a terminal and in a pipe, and how its group divides partitions. */
+/** The output of `kontiki consume` on a terminal and in a pipe, and the partition assignment of its group. */
 import { expect, test } from "vitest";
 import { type LineOptions, linesFor } from "../../src/cli/command-runners/consume.js";
 import { visibleBytes } from "../../src/platform/base/escape-control-characters.js";
@@ -24,7 +24,7 @@ const acting = { ...plain, key: bytes, value: bytes, headers: [{ key: ACTING, va
 const line = (record: Consumed, options: LineOptions, where: "terminal" | "pipe" = "pipe") =>
   Buffer.from(linesFor(options, where === "terminal")(record)).toString();
 
-test("a format has the tokens of kcat", () => {
+test("a format string supports kcat's tokens", () => {
   const format = lineFormat(String.raw`%t %p %o %T [%k] %K %s %S %h 100%%\t\x41\\n\n`);
   const headers = [
     { key: "a", value: Buffer.from("1") },
@@ -37,7 +37,7 @@ test("a format has the tokens of kcat", () => {
   expect(() => lineFormat("json")).toThrow("use --json");
 });
 
-test("a terminal is shown the control characters of a record, and obeys those of the format", () => {
+test("on a terminal, control characters are escaped in records but not in the format string", () => {
   const format = lineFormat(String.raw`\x1b[1m%k %s %h`);
   expect(line(acting, { keySeparator: "\t" }, "terminal")).toBe(`${SHOWN}\t${SHOWN}\n`);
   expect(line(acting, { format }, "terminal")).toBe(`\u001b[1m${SHOWN} ${SHOWN} ${SHOWN}=${SHOWN}`);
@@ -46,14 +46,14 @@ test("a terminal is shown the control characters of a record, and obeys those of
   expect(JSON.parse(json)).toEqual(JSON.parse(line(acting, { json: true })));
 });
 
-test("a pipe gets the bytes as they are, and so does a terminal with --raw", () => {
+test("a pipe gets the raw bytes, and so does a terminal with --raw", () => {
   expect(line(acting, {})).toBe(`${ACTING}\n`);
   expect(line(acting, { raw: true })).toBe(ACTING);
   expect(line(acting, { raw: true }, "terminal")).toBe(`${ACTING}\n`);
   expect(line(acting, { raw: true, format: lineFormat("%k") }, "terminal")).toBe(ACTING);
 });
 
-test("no bytes act on a terminal, and text stays text", () => {
+test("no byte sequence reaches a terminal as a control code, and plain text is unchanged", () => {
   const draw = drawsFrom(1);
   for (let i = 0; i < 2_000; i++)
     expect(visibleBytes(Uint8Array.from({ length: 8 }, () => draw(256)))).not.toMatch(
@@ -64,7 +64,7 @@ test("no bytes act on a terminal, and text stays text", () => {
   );
 });
 
-test("a time of day is today's", () => {
+test("a time without a date refers to today", () => {
   const nowMs = new Date(2026, 2, 1, 23, 59).getTime();
   expect(parseTime(withDay("9:05", nowMs))).toEqual({ sinceMs: new Date(2026, 2, 1, 9, 5).getTime(), isLocal: true });
   expect(parseTime(withDay("-1min", nowMs))).toEqual({ agoMs: 60_000 });

@@ -1,4 +1,7 @@
-/** Commands that destroy records say how many, and `apply` finds what a cluster will refuse before its first change. */
+/**
+ * Commands that delete records report how many, and `apply` detects what the cluster will reject before it makes any
+ * change.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -64,7 +67,7 @@ describe("with records", () => {
     ask: (text: string) => (asked.push(text), Promise.resolve(false)),
   });
 
-  test("topics delete counts them, keeps them in a dry run and after a no, and does not ask a script", async () => {
+  test("topics delete counts them, keeps them in a dry run or if declined, and does not prompt a script", async () => {
     await fill();
     expect(await typed("kontiki topics delete orders --dry-run", kafka)).toEqual({
       code: 0,
@@ -81,7 +84,7 @@ describe("with records", () => {
     await expect.poll(topics).toEqual([]);
   });
 
-  test("topics empty needs --yes from a script, and leaves what produce has written with its options", async () => {
+  test("topics empty needs --yes from a script, and later records keep their headers and timestamp", async () => {
     const write = (options: string) => `echo v | kontiki produce orders -p 2 ${options}`;
     const written = `${write("")} && ${write("-H a=b=c -H n --timestamp @1700000000 -z gzip")}`;
     const refused = await typed(`${written} && kontiki topics empty orders`, kafka);
@@ -97,7 +100,7 @@ describe("with records", () => {
     expect(await typed("kontiki brokers alter --config log.retention.ms=3d", kafka)).toMatchObject({ code: 0 });
   });
 
-  test("a misspelled name is not asked about, and a partition without a leader is not counted as empty", async () => {
+  test("a misspelled name causes no prompt, and a partition without a leader is not counted as empty", async () => {
     const asked: string[] = [];
     await expect(connected((one) => deleteAfterAsking(one, "ordres", refusing(asked)))).rejects.toThrow("mean orders?");
     expect(asked).toEqual([]);
@@ -106,7 +109,7 @@ describe("with records", () => {
     expect(text).toContain("an unknown number of records in 1 partition");
   });
 
-  test("topics alter asks only before a setting that deletes records, and its dry run is checked", async () => {
+  test("topics alter prompts only for a setting that deletes records, and its dry run is validated", async () => {
     await fill();
     const asked: string[] = [];
     const alter = (name: string, value: string, dryRun = false) =>
@@ -161,13 +164,16 @@ describe("with records", () => {
     ["typed", undefined, "yes", true],
     ["typed", true, "no", true],
     ["bytes", undefined, "no", true],
-  ] as const)("input that is %s, with --yes %s and the answer %s, goes on: %s", async (kind, yes, answer, goesOn) => {
-    vi.mocked(standardInput).mockReturnValue({ kind, bytes: Readable.from([Buffer.from(`${answer}\n`)]) });
-    expect(await confirmationOnTerminal(yes)("")).toBe(goesOn);
-  });
+  ] as const)(
+    "with input that is %s, --yes %s and the answer %s, the command continues: %s",
+    async (kind, yes, answer, goesOn) => {
+      vi.mocked(standardInput).mockReturnValue({ kind, bytes: Readable.from([Buffer.from(`${answer}\n`)]) });
+      expect(await confirmationOnTerminal(yes)("")).toBe(goesOn);
+    },
+  );
 });
 
-describe("with a cluster that refuses", () => {
+describe("with a cluster that rejects changes", () => {
   beforeAll(async () => {
     kafka = await startTestCluster({
       nodes: 2,
@@ -182,12 +188,12 @@ describe("with a cluster that refuses", () => {
   });
   afterAll(() => kafka.close());
 
-  test("nothing is created where topics cannot be deleted", async () => {
+  test("nothing is created if topic deletion is disabled", async () => {
     expect(await messages("topics: [fresh]", deleting, "admin")).toEqual([expect.stringContaining("enable=false")]);
     expect(await topics("admin")).toEqual(["old"]);
   });
 
-  test("nor where the user may not throttle or delete; the rights that are named are enough", async () => {
+  test("nothing is created if the user may not throttle or delete, and the suggested permissions suffice", async () => {
     const rights = "{allow: guest, cluster: true, operations: [alter, create]}";
     await apply(`acls: [${rights}, {allow: guest, topic: '*', operations: [describe, describe-configs]}]`, {}, "admin");
     const check = (text: string, options: ApplyOptions) => messages(text, { ...options, dryRun: true }, "guest");

@@ -1,4 +1,4 @@
-/** What `kontiki dev` does and says when one of its processes ends by itself. */
+/** How `kontiki dev` reacts, and what it prints, when one of its processes exits unexpectedly. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProcessSupervisor } from "../../src/cli/dev/process-supervisor.js";
 import { STABLE_MS } from "../../src/cli/dev/process-restart-policy.js";
@@ -16,7 +16,7 @@ vi.mock("../../src/platform/host/process/args-env-stdio.js", async (original) =>
   pause: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
   uptimeMs: () => Date.now(),
 }));
-// These processes never run, so they must leave no folders in the clone.
+// These processes never run, so they must leave no directories in the working copy.
 vi.mock("../../src/platform/host/disk/hide-from-git.js", () => ({ hideFromGit: () => undefined }));
 vi.mock("../../src/platform/host/process/child.js", () => ({
   startNodeProcess: () => {
@@ -57,7 +57,7 @@ function cluster({ nodes = 3, afterMs = 20_000 as number | null, zookeeper = fal
   return { processes, ...hooks };
 }
 
-test("a killed node starts again when dev said it would, and the cluster is announced once", async () => {
+test("a killed node restarts at the announced time, and the cluster is announced once", async () => {
   const { onReady } = cluster();
   child(2).end("SIGKILL");
   await pass(19_999);
@@ -72,13 +72,13 @@ test("a killed node starts again when dev said it would, and the cluster is anno
   expect(onReady).toHaveBeenCalledOnce();
 });
 
-test("a node that keeps failing waits twice as long each time, is given up, and gets new tries when it is revived", async () => {
+test("a node that keeps failing backs off exponentially, is abandoned, and is retried when it is revived", async () => {
   const { processes } = cluster();
   for (const seconds of [20, 40, 80]) {
     newest().end(1);
     expect(printed.at(-1)).toContain(`restarting in ${seconds} s`);
     await pass(seconds * 1_000);
-    if (seconds === 40) newest().ready(); // for a moment only
+    if (seconds === 40) newest().ready(); // the node is ready only briefly
   }
   newest().end(1);
   expect(printed.at(-1)).toMatch(
@@ -93,7 +93,7 @@ test("a node that keeps failing waits twice as long each time, is given up, and 
   expect(printed.at(-1)).toContain("restarting in 20 s");
 });
 
-test("a node that recovers each time is never given up", async () => {
+test("a node that recovers each time is never abandoned", async () => {
   cluster();
   for (let i = 0; i < 6; i++) {
     newest().end("SIGKILL");
@@ -116,7 +116,7 @@ test("a revived node is not started a second time, and only the named one is rev
   expect(printed).toContain('node 3 exited (code 0); it was stopped on request: restart it with "kontiki revive"');
 });
 
-test("revive does not wait for ever", async () => {
+test("revive does not wait forever", async () => {
   const { processes } = cluster();
   child(1).end("SIGKILL");
   const revived = processes.revive(null, 60_000);
@@ -124,7 +124,7 @@ test("revive does not wait for ever", async () => {
   expect(await revived).toEqual([{ name: "node 1", state: "starting", pid: 4 }]);
 });
 
-test("with restarts turned off a node stays down, and dev ends with the last one", async () => {
+test("with restarts disabled a node stays down, and dev exits with the last node", async () => {
   const { onEnd } = cluster({ afterMs: null });
   child(1).end("SIGKILL");
   await pass(3_600_000);
@@ -153,7 +153,7 @@ test("a node that fails before the cluster was ready stops the others", async ()
   expect([onEnd.mock.calls, children.length]).toEqual([[[false]], 3]);
 });
 
-test("the ZooKeeper server starts again too, and stops last", async () => {
+test("the ZooKeeper server is also restarted, and stops last", async () => {
   const { processes, onEnd } = cluster({ nodes: 1, zookeeper: true });
   child(1).end("SIGKILL");
   await pass(20_000);

@@ -1,4 +1,4 @@
-/** What `npm start` refuses, each in one line that says what to do, before any node is started. */
+/** `npm start` rejects invalid setups before it starts any node, with a one-line error that says what to do. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -28,7 +28,7 @@ test("the console and the registry know the ports at which the nodes will serve 
   expect(httpPorts(nodes, {})).toEqual([]);
 });
 
-test("each line to paste names all nodes, so that it works while one of them is dead", () => {
+test("each printed command lists all nodes, so that it works while one node is down", () => {
   const nodes = [{ pid: 1 }, { pid: 2 }, { pid: 3 }];
   const text = (port: number) =>
     readyText(
@@ -47,7 +47,7 @@ test("each line to paste names all nodes, so that it works while one of them is 
   expect(text(9092)).toContain(`--bootstrap-server ${byDefault} `);
 });
 
-test("a number of nodes that adds no safety, and a port that is in use", async () => {
+test("a node count that adds no fault tolerance is rejected, and so is a port in use", async () => {
   const [port = 0] = await freePorts(1);
   await expect(runDev({ nodes: 2, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
     "--nodes 2: must be 1, 3 or 5",
@@ -63,7 +63,7 @@ test("a number of nodes that adds no safety, and a port that is in use", async (
   }
 });
 
-test("folders left by a start that was interrupted before the cluster was formed belong to no cluster", async () => {
+test("directories left by a start that was interrupted before the cluster formed belong to no cluster", async () => {
   const [port = 0] = await freePorts(1);
   const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
   mkdirSync(join(folder, "node-2"));
@@ -72,14 +72,14 @@ test("folders left by a start that was interrupted before the cluster was formed
   try {
     await expect(runDev({ nodes: 3, port, data: folder, ephemeral: false, coordination: "raft" })).rejects.toThrow(
       `port ${port} is in use`,
-    ); // the last thing that is looked at
+    ); // the port is checked last
   } finally {
     taken.close();
     rmSync(folder, { recursive: true });
   }
 });
 
-test("a folder of another number of nodes, or of several clusters", async () => {
+test("a data directory with a different node count or with several clusters is rejected", async () => {
   const [port = 0] = await freePorts(1);
   belongs(1, "a");
   await expect(runDev({ nodes: 3, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
@@ -97,7 +97,7 @@ test.each([
   { present: [1, 2], nodes: 3, error: "lacks node-3: restore that directory, create it empty" },
   { present: [3], nodes: 1, error: "lacks node-1 and node-2: restore those directories, or choose" },
   { present: [1, 4, 5], nodes: 3, error: "lacks node-2 and node-3: restore those directories, or choose" },
-])("the directories of nodes $present are not taken for a whole cluster", async ({ present, nodes, error }) => {
+])("the directories of nodes $present are not mistaken for a complete cluster", async ({ present, nodes, error }) => {
   const [port = 0] = await freePorts(1);
   const directory = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
   for (const node of present) {
@@ -112,7 +112,7 @@ test.each([
   }
 });
 
-test("a folder whose cluster still runs, though one of its nodes has been killed", async () => {
+test("a data directory whose cluster is still running is rejected, even if one node was killed", async () => {
   const [port = 0] = await freePorts(1);
   const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
   for (const node of [1, 2, 3]) {
@@ -130,7 +130,7 @@ test("a folder whose cluster still runs, though one of its nodes has been killed
   }
 });
 
-test("a folder of the other coordinator, and --zookeeper without --coordination", async () => {
+test("a data directory of the other coordination mode is rejected, as is --zookeeper alone", async () => {
   const [port = 0] = await freePorts(1);
   const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
   const start = (coordination: Coordinator, zookeeper?: string) =>
@@ -159,7 +159,7 @@ test("a folder of the other coordinator, and --zookeeper without --coordination"
   }
 });
 
-test("an invalid --zookeeper is refused before any node is started", async () => {
+test("an invalid --zookeeper is rejected before any node is started", async () => {
   const [port = 0] = await freePorts(1);
   const folder = { data: join(data, "none"), ephemeral: false };
   await expect(runDev({ nodes: 1, port, ...folder, coordination: "zookeeper", zookeeper: "zk1:x" })).rejects.toThrow(
@@ -171,7 +171,7 @@ test("an invalid --zookeeper is refused before any node is started", async () =>
   );
 });
 
-test("nodes that have a metadata log, but have lost every meta.properties", async () => {
+test("nodes that have a metadata log but have lost every meta.properties are rejected", async () => {
   const [port = 0] = await freePorts(1);
   const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

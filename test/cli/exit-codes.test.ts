@@ -1,4 +1,7 @@
-/** Scripts can distinguish a wrong command line from a refusal by the cluster; for checks, 2 means "not healthy" and nothing else. */
+/**
+ * Scripts can distinguish a usage error from a rejection by the cluster. For checks, exit code 2 means only "not
+ * healthy".
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,7 +29,7 @@ test.each([
   ["status", 1],
   ["check", 1],
   ["topics list", USAGE],
-])("kontiki %s ends a wrong command line with %i", async (name, code) => {
+])("kontiki %s exits with %i on a usage error", async (name, code) => {
   for (const wrong of [["--bogus"], ["--bootstrap", "a:b"], ["--command-config", config]]) {
     const program = new Command().configureOutput({ writeErr: () => undefined }).exitOverride(({ exitCode }) => {
       throw new Error(`exit code ${exitCode === 0 ? 0 : USAGE}`);

@@ -1,4 +1,7 @@
-/** A broker that answers what a test says, or nothing: for states of a cluster that take long to come about. It lives in any World, simulated or real. */
+/**
+ * A broker with scripted responses, for cluster states that take long to reach. It runs in any World, simulated or
+ * real.
+ */
 import { decodeRequestHeader, encodeResponseFrame, FrameSplitter } from "../../src/protocol/wire/frame.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../src/protocol/wire/messages/18-api-versions.js";
 import type { Message } from "../../src/protocol/wire/message.js";
@@ -11,7 +14,7 @@ interface Handler {
   handle(frame: Uint8Array, version: number): Promise<readonly Uint8Array[] | null>;
 }
 
-/** @param answer null: never */
+/** @param answer null to never respond */
 export function answering<Q, QIn, R, RIn>(
   request: Message<Q, QIn>,
   response: Message<R, RIn>,
@@ -31,14 +34,14 @@ export function answering<Q, QIn, R, RIn>(
 
 export interface FakeBroker {
   readonly port: number;
-  /** Keys of the questions that came, ApiVersions aside. */
+  /** The API keys of the received requests, except ApiVersions. */
   readonly asked: readonly number[];
   close(): Promise<void>;
 }
 
 /**
- * @param handlers null: it takes connections and says nothing, like a process that is frozen
- * @param port 0: any that is free
+ * @param handlers null to accept connections without responding, like a frozen process
+ * @param port 0 for any free port
  */
 export async function fakeBroker(
   { network }: Pick<World, "network">,
@@ -59,14 +62,14 @@ export async function fakeBroker(
   const listener = await network.listen({ host: "127.0.0.1", port }, (connection) => {
     connections.add(connection);
     const splitter = new FrameSplitter(1 << 20);
-    let last: Promise<unknown> = Promise.resolve(); // one after the other, as brokers do
+    let last: Promise<unknown> = Promise.resolve(); // requests are handled sequentially, as in a real broker
     connection.onEnd(() => connections.delete(connection));
     connection.onFinish(() => connection.destroy());
     connection.onDrain(() => undefined);
     connection.onData((chunk) => {
       if (handlers === null) return;
       for (const frame of splitter.push(chunk)) {
-        const head = Buffer.from(frame); // a copy: the chunk is lent
+        const head = Buffer.from(frame); // copied because the frame's buffer is only borrowed
         const [key, version] = [head.readInt16BE(0), head.readInt16BE(2)];
         if (key !== versions.key) asked.push(key);
         const handler = key === versions.key ? versions : handlers.find((one) => one.key === key);

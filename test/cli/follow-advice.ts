@@ -1,18 +1,18 @@
-/** Runs the commands that a message names, as a user who copies them into a shell. */
+/** Runs the commands that a message suggests, as a user would by pasting them into a shell. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { aimedAt } from "../../src/tools/common/suggested-commands.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");
 
-/** The first that begins with these words. */
+/** The first command in the message that starts with `words`. */
 export function commandIn(message: string, words: string): string {
   const found = new RegExp(`(?:"|^ +)(kontiki ${words}[^"\\n]*)`, "m").exec(message)?.[1];
   if (found === undefined) throw new Error(`no "kontiki ${words}" in: ${message}`);
   return found;
 }
 
-/** @returns what it prints, on either stream */
+/** @returns the command's stdout and stderr */
 export function follow(
   { bootstrapServers }: { readonly bootstrapServers: string },
   command: string,

@@ -1,4 +1,4 @@
-/** Text that clients have chosen neither steers a terminal nor forges a line. */
+/** Client-supplied text can neither control a terminal nor forge an output line. */
 import { execFileSync } from "node:child_process";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -27,7 +27,7 @@ test("no command prints a client's names raw, and JSON, YAML and records keep th
   await (await producer.transaction()).send({ topic: "orders", messages: [{ value: hostile("value") }] });
   const run = async (line: string) => (await typed(`kontiki ${line}`, kafka, { GROUP, ID })).said;
 
-  // A transaction is named once it has been open for a while.
+  // A transaction is reported only after it has been open for a while.
   await expect.poll(() => run("explain partition orders 0"), { timeout: 40_000, interval: 500 }).toContain("forged");
   for (const line of [
     'groups describe "$GROUP"',
@@ -55,7 +55,7 @@ test("only the line breaks of names are escaped", () => {
   expect(forPeople("a\nb\nc\nd\n\te")).toBe("a\\u000ab\\u000ac\nd\n\te");
 });
 
-test("a line of progress keeps its own escapes, and a node's event is one line", () => {
+test("a progress line keeps its own escape sequences, and a node's event stays on one line", () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   new LiveLine(80, "stderr").showNow("a\u001b\nb");

@@ -9,7 +9,10 @@ import { makeProgram } from "../../src/cli/program.js";
 
 const all = (command: Command): Command[] => [command, ...command.subcommands().flatMap(all)];
 
-/** Parses a line as the program does, but runs nothing. @returns the command, its arguments and options; or the error */
+/**
+ * Parses a command line as the program does, without running it.
+ * @returns the command with its arguments and options, or the error
+ */
 function parse(line: string | readonly string[]): unknown {
   const program = makeProgram();
   let parsed: unknown;
@@ -117,7 +120,7 @@ test("every translation belongs to a command, and none is hidden by an option of
       expect([...commands.keys()]).toContain(`${path} ${action}`.trim());
 });
 
-test("a line in our own words is not changed, whatever its values look like", () => {
+test("a command line in Kontiki's own syntax is unchanged, whatever its values look like", () => {
   const program = makeProgram();
   const foreign = Object.values({ ...ACTIONS, ...OPTIONS }).flatMap((rules) => Object.keys(rules));
   const value = fc.oneof(fc.constantFrom(...foreign, "--", "-b", "-Ceq"), fc.string());

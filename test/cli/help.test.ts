@@ -16,7 +16,7 @@ function helpOf(command: Command): string {
   return text;
 }
 
-/** Parses the line with commands that do nothing. @returns the command that it reaches */
+/** Parses the line with no-op actions. @returns the command that it selects */
 async function reached(example: string): Promise<string> {
   const line = /\bkontiki [^]*?(?=\s[|<>#]|\)"$|$)/.exec(example)?.[0] ?? expect.fail("it does not run kontiki");
   const program = makeProgram();

@@ -1,4 +1,4 @@
-/** The image's stand-ins keep the meaning of Kafka's options, or reject them. */
+/** The container image's replacements for Kafka's scripts preserve the meaning of each option, or reject it. */
 import { expect, test } from "vitest";
 import { CONSOLE_CONSUMER, consumerOptions } from "../../src/cli/image/console-consumer.js";
 import * as scripts from "../../src/cli/image/kafka-script-translations.js";

@@ -1,4 +1,7 @@
-/** A command logs in before it sends a request, and reports a refused login in one line. The test's own server can fail in every way. */
+/**
+ * A command authenticates before it sends a request, and reports an authentication failure in one line. The test's
+ * server can simulate every failure.
+ */
 import { afterAll, expect, test } from "vitest";
 import { UserError, Retriable } from "../../src/client/cluster/errors.js";
 import { type ClientSecurity, KafkaClient } from "../../src/client/cluster/kafka-client.js";
@@ -26,7 +29,7 @@ const handshake = (error: Parameters<typeof errorCode>[0] = "NONE") =>
     errorCode: errorCode(error),
     mechanisms: ["PLAIN", "SCRAM-SHA-256"],
   }));
-/** Alice's password is right; her login counts for so long. */
+/** Accepts Alice's password, with a session that lasts `sessionLifetimeMs`. */
 const plain = (sessionLifetimeMs = 0n) =>
   answering(SaslAuthenticateRequest, SaslAuthenticateResponse, ({ authBytes }) => {
     const isAlice = Buffer.from(authBytes).toString() === "\0alice\0secret";
@@ -64,7 +67,7 @@ async function connect(handlers: Parameters<typeof fakeBroker>[1], security?: Cl
 }
 const ask = (client: KafkaClient) => client.ask(MetadataRequest, MetadataResponse, { topics: [] });
 
-test("the login comes before anything else", async () => {
+test("authentication precedes all other requests", async () => {
   const { client, broker } = await connect([handshake(), plain(), metadata], as("secret"));
   await ask(client);
   expect(broker.asked).toEqual([17, 36, 3]);
@@ -72,7 +75,7 @@ test("the login comes before anything else", async () => {
   await broker.close();
 });
 
-test("a login is renewed once before it expires, and requests wait meanwhile", async () => {
+test("a session is renewed once before it expires, and requests wait for the renewal", async () => {
   const { client, broker } = await connect([handshake(), plain(200n), metadata], as("secret"));
   await world.clock.sleep(180);
   await Promise.all([ask(client), ask(client)]);
@@ -105,21 +108,22 @@ test.each([
   expect((error as UserError).message).toMatch(line);
 });
 
-test("a listener that wants a login, and a command that has none", async () => {
+test("a command without credentials explains that the listener may require authentication", async () => {
   const { client, broker } = await connect([metadata]);
   const question = ask(client);
-  await broker.close(); // as such a listener ends the connection at the first question
+  await broker.close(); // a SASL listener closes the connection on the first unauthenticated request
   await expect(question).rejects.toThrow(
     /closed the connection.*; if the listener requires authentication, pass a file with security.protocol=SASL_SSL or SASL_PLAINTEXT to --command-config$/,
   );
 });
 
-test("a listener that speaks TLS, and a command that does not", async () => {
+test("a plaintext command explains that the listener requires TLS", async () => {
   const listener = await world.network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
     connection.onFinish(() => connection.destroy());
     connection.onEnd(() => undefined);
     connection.onDrain(() => undefined);
-    connection.onData(() => connection.write([Buffer.from("15030100020246", "hex")])); // the alert "protocol version"
+    // the TLS alert "protocol version"
+    connection.onData(() => connection.write([Buffer.from("15030100020246", "hex")]));
   });
   await expect(
     KafkaClient.connect(

@@ -1,4 +1,7 @@
-/** Without a quorum or a broker, a command reports it within 3 s, with the missing nodes; requests that need a decision are not sent. */
+/**
+ * If the quorum or a broker is unavailable, a command reports the missing nodes within 3 s. Requests that need the
+ * controller are not sent.
+ */
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
@@ -20,7 +23,7 @@ import { NetworkFault, type Network } from "../../src/platform/world/network.js"
 import { commandWording } from "../../src/cli/connect/error-messages.js";
 import { answering, fakeBroker, type FakeBroker } from "./fake-broker.js";
 
-const MOST_MS = 2_700; // and the start of a process
+const MOST_MS = 2_700; // leaves the rest of the 3 s for process startup
 const opened: FakeBroker[] = [];
 const sim = new LiveSimulation();
 const world = sim.world("n1");
@@ -84,7 +87,7 @@ const leader = {
     },
   ],
 };
-/** As a broker answers that waits for a leader to come, but no second. */
+/** Responds like a broker that waits just under a second for a quorum leader to be elected. */
 const leaderless = (errorMessage: string | null, answers = Infinity) => {
   let count = 0;
   return answering(DescribeQuorumRequest, DescribeQuorumResponse, async () => {
@@ -94,7 +97,7 @@ const leaderless = (errorMessage: string | null, answers = Infinity) => {
   });
 };
 
-test("a command that needs a decision fails within 3 s, names the missing nodes, and has sent no request", async () => {
+test("a command that needs the controller fails within 3 s, names the missing nodes, and sends nothing", async () => {
   const one = await broker([metadata(() => one.port), leaderless("waiting for node 2 and node 3")]);
   const client = await connect(one);
   const { value, ms } = await timed(
@@ -152,7 +155,8 @@ test("a quorum that does not answer at all is noted, too", async () => {
   ]) {
     const client = await connect(one);
     const begun = sim.nowMs;
-    const told = await new Promise<string>((resolve) => void run(client, resolve).catch(() => undefined)); // it goes on
+    // the command keeps running after the note
+    const told = await new Promise<string>((resolve) => void run(client, resolve).catch(() => undefined));
     expect(told).toBe(`${SILENCE}; this command waits for a leader`);
     expect(sim.nowMs - begun).toBeLessThan(MOST_MS);
   }
@@ -174,7 +178,7 @@ test("a command that only reads warns that metadata may be out of date", async (
   expect(ms).toBeLessThan(MOST_MS);
 });
 
-test("a cluster without a quorum is not asked", async () => {
+test("a cluster that does not use a quorum gets no quorum request", async () => {
   const one = await broker([metadata(() => one.port)]);
   const client = await connect(one);
   await requireQuorum(client, () => expect.unreachable());
@@ -255,7 +259,7 @@ test("status does not promise writes that wait for brokers which died together w
 
 test("frozen and missing brokers are noted within 3 s, and the error lists what happened at each address", async () => {
   const frozen = await broker(null);
-  const gone = { host: "gone", port: 9092 }; // nothing is dialed but what was started here
+  const gone = { host: "gone", port: 9092 }; // the test connects only to servers that it started
   const network: Network = {
     listen: (at, onConnection) => world.network.listen(at, onConnection),
     prepare: () => undefined,
@@ -281,7 +285,7 @@ test("frozen and missing brokers are noted within 3 s, and the error lists what 
   expect(notes).toEqual([`no broker has responded yet, still trying 127.0.0.1:${frozen.port}, gone:9092, soon`]);
 });
 
-test("a frozen broker does not hold up the next one", async () => {
+test("a frozen broker does not delay the attempt at the next broker", async () => {
   const frozen = await broker(null);
   const one = await broker([metadata(() => one.port)]);
   const { value, ms } = await timed(connect(frozen, one));

@@ -1,4 +1,4 @@
-/** What `npm start` does with options that were meant for the cluster: npm keeps those before `--`, and a note explains it. */
+/** npm consumes options that come before `--`. `npm start` prints a note if they were meant for the cluster. */
 import { Command } from "../../src/cli/command.js";
 import { expect, test } from "vitest";
 import { devCommand } from "../../src/cli/commands/dev.js";
@@ -27,7 +27,7 @@ test.each([
   expect(intendedCommand(options, words, { ...npm, ...kept })).toBe(`npm start -- ${meant}`);
 });
 
-test("there is no note where npm kept nothing, or runs something else", () => {
+test("there is no note if npm consumed no option or runs another script", () => {
   expect(intendedCommand(options, ["28010"], npm)).toBeNull();
   expect(intendedCommand(options, [], { npm_lifecycle_event: "test", npm_config_port: "28010" })).toBeNull();
 });

@@ -1,4 +1,7 @@
-/** An operator's commands in a simulated cluster whose clients write: in virtual time, on a machine of their own, and the history of all clients is judged at the end. */
+/**
+ * Runs an operator's commands from a separate machine in a simulated cluster while clients write. The history of all
+ * clients is checked at the end.
+ */
 import { expect } from "vitest";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
@@ -44,7 +47,7 @@ export function plan(seed: string, nodes: number, more: Pick<Plan, "topics" | "c
   };
 }
 
-/** Runs the plan, and the operator's commands in it. */
+/** Runs the simulation plan together with the operator's commands. */
 export async function operated(one: Plan, operate: (client: KafkaClient, world: SimWorld, run: Run) => Promise<void>) {
   const ended: unknown[] = [];
   const workloads: Workload[] = [];
@@ -80,7 +83,7 @@ export async function operated(one: Plan, operate: (client: KafkaClient, world: 
   return { ...result, troubles };
 }
 
-/** Replicas and preferred leaders of each broker, and whether anything is left of a throttle. */
+/** The replicas and preferred leaders of each broker, and any remaining throttles. */
 export async function shape(client: KafkaClient) {
   const talk = new ClusterClient(client);
   const { brokers, partitions } = await clusterState(talk);

@@ -1,4 +1,4 @@
-/** Options as people type them. */
+/** Parsing of command-line option values. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { duration, javaDuration, separator } from "../../src/cli/option-value-parsers.js";
 import { timeOf, timeText } from "../../src/platform/format/times.js";
@@ -12,7 +12,7 @@ import {
 } from "../../src/tools/common/parse-option-values.js";
 
 const before = process.env["TZ"];
-beforeEach(() => void (process.env["TZ"] = "Asia/Kolkata")); // five hours and a half ahead, all year
+beforeEach(() => void (process.env["TZ"] = "Asia/Kolkata")); // UTC+5:30, without daylight saving time
 afterEach(() => {
   if (before === undefined) delete process.env["TZ"];
   else process.env["TZ"] = before;
@@ -29,9 +29,9 @@ test.each([
   ["\\|", "\\|"],
   ["::", "::"],
 ])("separator %j", (typed, meant) => expect(separator(typed)).toBe(meant));
-test("an empty separator is refused", () => expect(() => separator("")).toThrow("must not be empty"));
+test("an empty separator is rejected", () => expect(() => separator("")).toThrow("must not be empty"));
 
-test("a word of several, whatever its letters", () => {
+test("an enumerated value is matched case-insensitively", () => {
   const read = oneOf("raft", "zookeeper");
   expect(["ZooKeeper", " raft"].map(read)).toEqual(["zookeeper", "raft"]);
   expect(() => read("zk")).toThrow("must be raft or zookeeper");
@@ -70,13 +70,13 @@ test.each([
   "12/17/2026",
   "-5",
   "99999999999999999999",
-])("from %j is refused, with what is taken", (typed) => {
+])("from %j is rejected, and the error lists the accepted forms", (typed) => {
   expect(() => startAt(typed)).toThrow(
     /must be earliest \(or beginning\), latest, an offset, or a time such as 2026-12-31.*-1h/,
   );
 });
 
-test("a number that may be a time since 2001, in seconds or milliseconds", () => {
+test("a number is recognized as a possible timestamp since 2001, in seconds or milliseconds", () => {
   expect([
     timeOf(1_797_507_201),
     timeOf(1_797_507_201_224),
@@ -86,12 +86,12 @@ test("a number that may be a time since 2001, in seconds or milliseconds", () =>
   ]).toEqual([1_797_507_201_000, 1_797_507_201_224, null, null, null]);
 });
 
-test("a time is shown as it is on this machine, with its zone", () => {
+test("a time is shown in the local time zone, with the zone", () => {
   expect(timeText(Date.parse("2026-12-17T04:30:00Z"))).toBe("2026-12-17T10:00:00+05:30");
   expect(timeText(Date.parse("2026-12-17T04:30:00.250Z"))).toBe("2026-12-17T10:00:00.250+05:30");
 });
 
-test("numbers within their bounds alone", () => {
+test("numbers are accepted only within their bounds", () => {
   expect(wholeNumber("9", [1, 9])).toBe(9);
   for (const typed of ["0", "10", "-1", "1.5", "1e3", "", "nine", "99999999999999999999"])
     expect(() => wholeNumber(typed, [1, 9])).toThrow("must be a whole number from 1 to 9");
@@ -102,7 +102,7 @@ test("numbers within their bounds alone", () => {
     expect(() => nodeIds(typed)).toThrow("must be node ids");
 });
 
-test("sizes and times", () => {
+test("sizes and durations are parsed", () => {
   expect(["50MiB", "50Mi", "50 mib/s", "52428800", "52428800b"].map(byteCount)).toEqual(Array(5).fill(52_428_800));
   expect(["50M", "50mb", "0.05G", "50000k"].map(byteCount)).toEqual(Array(4).fill(50_000_000));
   for (const typed of ["", "0", "-1", "1e", "50 miles", "MiB", "1.5.2", "9999999T"])
@@ -113,13 +113,13 @@ test("sizes and times", () => {
     expect(() => duration(typed)).toThrow("must be a duration");
 });
 
-test("--by-duration takes Java's form, but no months", () => {
+test("--by-duration accepts Java's duration format, except for months", () => {
   expect(["PT1H30M", "P0DT90M", "90m"].map(javaDuration)).toEqual(Array(3).fill({ agoMs: 5_400_000 }));
   expect(() => javaDuration("P6M")).toThrow("must not contain months");
   expect(["P180D", "PT6M"].map(javaDuration)).toEqual([{ agoMs: 180 * 86_400_000 }, { agoMs: 360_000 }]);
 });
 
-test("addresses of brokers", () => {
+test("broker addresses are parsed", () => {
   expect(addresses("a:1, b,[::1]:9,PLAINTEXT://c:2")).toEqual([
     { host: "a", port: 1 },
     { host: "b", port: 9092 },

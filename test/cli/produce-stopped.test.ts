@@ -1,4 +1,7 @@
-/** `kontiki produce` that is stopped while a response is pending: it ends soon, and reports what is known of each line. */
+/**
+ * When `kontiki produce` is stopped while a response is pending, it exits promptly and reports the known outcome of
+ * each line.
+ */
 import { afterAll, expect, test } from "vitest";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { produce } from "../../src/tools/records/produce.js";
@@ -13,7 +16,10 @@ const sim = new LiveSimulation();
 const world = sim.world("n1");
 afterAll(() => sim.close());
 
-/** @param answers how many batches are acknowledged, and after how long; null: no producer id is given out either */
+/**
+ * @param answers the number of batches acknowledged before the stop, or null to stop during InitProducerId. The pending
+ * Produce response arrives after `afterMs`, or never if that is 0.
+ */
 async function stopped(
   answers: number | null,
   afterMs = 0,

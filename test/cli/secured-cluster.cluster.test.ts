@@ -1,4 +1,4 @@
-/** Commands on a cluster that wants a login and keeps rules: with the files that people give them. */
+/** Commands against a cluster with authentication and ACLs, using typical client configuration files. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -49,7 +49,7 @@ function address() {
   return { host, port: Number(port) };
 }
 
-/** With a file of these lines, or without any. */
+/** Runs with a client configuration file of these lines, or without a file if `lines` is null. */
 async function withFile<T>(lines: readonly string[] | null, run: (client: KafkaClient) => Promise<T>): Promise<T> {
   const { network, clock, random } = world;
   const file = join(folder, "client.properties");
@@ -89,7 +89,7 @@ const give = (name: string, user: "new" | "known", password: string, mechanism: 
     setPassword(client, name, { user, mechanism, iterations: 4096, password: () => Promise.resolve(password) }),
   );
 
-test("a user's life: added, let in by each mechanism, given another password, deleted", async () => {
+test("a user is added, authenticates with each mechanism, gets a new password, and is deleted", async () => {
   expect((await asAdmin(listUsers)).data).toEqual([]);
   await give("alice", "new", "one");
   expect((await asAdmin(listUsers)).text.split("\n")).toEqual([
@@ -113,11 +113,11 @@ test("a user's life: added, let in by each mechanism, given another password, de
   await expect(asAdmin((client) => deleteUser(client, "alice"))).rejects.toThrow("user alice does not exist");
 });
 
-test("each broker is dialled as the command itself has logged in", async () => {
+test("a command connects to every broker with the same credentials", async () => {
   expect(await asAdmin(check)).toMatchObject({ exitCode: 0, data: { healthy: true, brokers: [{ reached: true }] } });
 });
 
-test("a password for one mechanism is none for the others", async () => {
+test("a password for one mechanism does not work with the others", async () => {
   await give("carol", "new", "one", "SCRAM-SHA-512");
   await give("carol", "known", "two");
   expect((await asAdmin(listUsers)).data).toEqual([
@@ -126,7 +126,7 @@ test("a password for one mechanism is none for the others", async () => {
   await expect(as("carol", "two", "SCRAM-SHA-256", topics)).rejects.toThrow("rejected user carol");
 });
 
-test("what a user may not do is refused by Kafka's name, until a rule allows it", async () => {
+test("an unauthorized operation fails with Kafka's error name until an ACL allows it", async () => {
   await give("dave", "new", "one");
   const create = () =>
     as("dave", "one", "SCRAM-SHA-512", (client) =>
@@ -142,7 +142,7 @@ test("what a user may not do is refused by Kafka's name, until a rule allows it"
   expect((await create()).text).toBe("created orders");
 });
 
-test("a command without a login, and one that asks for what is not offered", async () => {
+test("a command fails without credentials, or with a mechanism that is not enabled", async () => {
   await expect(withFile(null, topics)).rejects.toThrow(
     "if the listener requires authentication, pass a file with security.protocol=SASL_SSL or SASL_PLAINTEXT to --command-config",
   );
@@ -160,7 +160,7 @@ test("a command without a login, and one that asks for what is not offered", asy
   );
 });
 
-test("only who may alter the cluster sees what a partition has lost, or gives it up", async () => {
+test("only a user with ALTER on the cluster can view or accept a partition's data loss", async () => {
   await give("frank", "new", "one");
   const look = (client: KafkaClient) =>
     client.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, { topic: "none", partition: 0 });

@@ -1,4 +1,4 @@
-/** Invalid options are refused in one line with the valid ones, and a run can be repeated from its output. */
+/** Invalid options are rejected with one line that lists the valid ones, and a run can be repeated from its output. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ const good = { coordination: "raft", faults: "swarm" } as const;
 const options: SimulateOptions = { ...good, seed: "1", seeds: 1 };
 
 let printed = "";
-let told = ""; // on standard error
+let told = ""; // the output on stderr
 beforeEach(() => {
   printed = told = "";
   vi.spyOn(process.stdout, "write").mockImplementation((text) => ((printed += String(text)), true));
@@ -26,12 +26,12 @@ test.each([
   [{ ...good, nodes: 12 }, "--nodes"],
   [{ ...good, minutes: NaN }, "--minutes"],
   [{ ...good, minutes: 0 }, "--minutes"],
-])("refused: %o", (options, told) => {
+])("rejects %o", (options, told) => {
   expect(() => drawOptions(options)).toThrow(UserError);
   expect(() => drawOptions(options)).toThrow(told);
 });
 
-test("accepted: kinds with spaces between them; options that are left out are drawn from the seed", () => {
+test("kinds may be separated by spaces, and omitted options are derived from the seed", () => {
   expect(drawOptions({ ...good, faults: "kill, freeze" })).toEqual({ faults: ["kill", "freeze"] });
   expect(drawOptions({ ...good, faults: "none", nodes: 9, minutes: 2 })).toEqual({
     faults: "none",
@@ -40,7 +40,7 @@ test("accepted: kinds with spaces between them; options that are left out are dr
   });
 });
 
-test("refused: options that would do nothing", async () => {
+test("options that would have no effect are rejected", async () => {
   await expect(simulate({ ...options, shrink: true })).rejects.toThrow("--keep");
   await expect(simulate({ ...options, seeds: 2, history: "never-written" })).rejects.toThrow("--history");
   await expect(simulate({ ...options, seeds: 2, watch: true })).rejects.toThrow("--watch: works with a single seed");
@@ -48,14 +48,14 @@ test("refused: options that would do nothing", async () => {
   await expect(simulate({ ...options, seeds: 2, faults: "earthquake" })).rejects.toThrow("earthquake");
 });
 
-test("many seeds fail if their processes die", async () => {
-  // There is no main.js among the sources, so that each process ends at once.
+test("a run of many seeds fails if its processes die", async () => {
+  // The sources contain no main.js, so each process exits immediately.
   await expect(simulate({ ...options, seeds: 2 })).rejects.toThrow(
     "0 of 2 seeds ran; a simulation process exited with code 1",
   );
 });
 
-test("the command that repeats a run has all options that its plan was drawn from, quoted for a shell", () => {
+test("the command that repeats a run has all options that determined its plan, quoted for a shell", () => {
   expect(replayCommand(good, "7")).toBe("kontiki simulate --seed 7");
   expect(replayCommand({ ...good, faults: "kill, freeze", nodes: 3, minutes: 0.5 }, "it's 1")).toBe(
     "kontiki simulate --seed 'it'\\''s 1' --nodes 3 --faults 'kill, freeze' --minutes 0.5",
@@ -79,7 +79,8 @@ test("the history of a run is written as lines of JSON", async () => {
       .split("\n")
       .map((line) => JSON.parse(line) as { readonly f: string; readonly type?: string });
     expect(entries.some(({ f, type }) => f === "write" && type === "ok")).toBe(true);
-    expect(entries.findLast(({ f }) => f !== "held")?.f).toBe("over"); // members of the consumer protocol live on
+    // members that use the consumer protocol keep running after the end
+    expect(entries.findLast(({ f }) => f !== "held")?.f).toBe("over");
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -127,7 +128,7 @@ test("a run is repeated from its JSON output, however that was saved", async () 
   }
 }, 60_000);
 
-test("without a terminal a long run prints its progress in whole lines now and then", () => {
+test("without a terminal, a long run periodically prints its progress as whole lines", () => {
   const uptime = vi.spyOn(process, "uptime").mockReturnValue(5);
   const line = new LiveLine(null);
   line.show(() => "at once");

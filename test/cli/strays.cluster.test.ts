@@ -9,7 +9,7 @@ import { status } from "../../src/tools/cluster/status.js";
 import { withClient } from "../broker/server/client.js";
 import { expectVerdictOfStatus } from "../tools/console-views/stage.js";
 
-test("status names a folder that was set aside", async () => {
+test("status names a directory that was set aside", async () => {
   const data = await mkdtemp(join(tmpdir(), "kontiki-strays-"));
   try {
     const first = await startCluster({ data });

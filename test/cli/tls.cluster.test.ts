@@ -1,4 +1,4 @@
-/** Commands and listeners that speak TLS: with the right file, and the error for each wrong one. */
+/** Commands against TLS listeners: a correct configuration file, and the error for each incorrect one. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -42,7 +42,7 @@ async function connect(port: number, lines: readonly string[] | null, host = "12
   );
 }
 
-/** One line for people, which trying again does not change. */
+/** Expects a one-line, non-retriable error, and returns its message. */
 async function refusal(...wanted: Parameters<typeof connect>): Promise<string> {
   const error = await connect(...wanted).catch((one: unknown) => one);
   expect(error).toBeInstanceOf(UserError);
@@ -51,7 +51,7 @@ async function refusal(...wanted: Parameters<typeof connect>): Promise<string> {
   return message;
 }
 
-/** Ends whatever connections come, once their handshake is done. */
+/** Closes every connection after its TLS handshake. */
 async function listening(identity: Identity | null): Promise<number> {
   const own = identity === null ? null : { key: identity.key, chain: identity.chain };
   const tls = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" } as const;
@@ -64,7 +64,7 @@ async function listening(identity: Identity | null): Promise<number> {
   return listener.port;
 }
 
-test("a cluster that asks for certificates", async () => {
+test("a cluster that requires client certificates accepts only trusted ones", async () => {
   const cluster = await startCluster({
     nodes: 1,
     settings: {
@@ -109,18 +109,19 @@ test.each([
     authority.issue({ names: ["kafka-1.example.com"], addresses: [] }),
     /does not match the host name/,
   ],
-])("a certificate %s", async (_, identity, line) => {
+])("a certificate %s is rejected", async (_, identity, line) => {
   const port = await listening(identity);
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(line);
 });
 
-test("names are not looked at where the file says so", async () => {
+test("host name verification can be disabled in the configuration file", async () => {
   const port = await listening(authority.issue({ names: ["kafka-1.example.com"], addresses: [] }));
   const error = connect(port, ["security.protocol=SSL", trust, "ssl.endpoint.identification.algorithm="]);
-  await expect(error).rejects.toBeInstanceOf(Retriable); // it came as far as the end of the connection
+  // the handshake succeeded, and then the server closed the connection
+  await expect(error).rejects.toBeInstanceOf(Retriable);
 });
 
-test("a port that speaks no TLS", async () => {
+test("a port without TLS is reported", async () => {
   const cluster = await startCluster({ nodes: 1 });
   closing.push(() => cluster.close());
   const port = portOf(cluster);
@@ -129,7 +130,7 @@ test("a port that speaks no TLS", async () => {
   );
 });
 
-test("a broker that closes the first connection at once is tried again", async () => {
+test("a broker that immediately closes the first connection is retried", async () => {
   const cluster = await startCluster({ nodes: 1 });
   closing.push(() => cluster.close());
   const to = { host: "127.0.0.1", port: portOf(cluster), timeoutMs: 5_000 };

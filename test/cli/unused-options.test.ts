@@ -1,4 +1,4 @@
-/** No option is dropped in silence beside another one. */
+/** No option is silently ignored when it is combined with another. */
 import { Command } from "../../src/cli/command.js";
 import { afterEach, expect, test, vi } from "vitest";
 import * as process from "../../src/platform/host/process/args-env-stdio.js";
@@ -19,7 +19,7 @@ const run = async (...given: readonly string[]) => {
   return vi.mocked(process.printError).mock.calls.map(([text]) => text.trim());
 };
 
-test("what means nothing beside another option is named", async () => {
+test("an option that has no effect in combination with another is reported", async () => {
   expect(await run("--cancel")).toEqual([]);
   expect(await run("--throttle", "1", "--no-wait")).toEqual([]);
   expect(await run("--cancel", "--throttle", "1", "--no-wait")).toEqual([
@@ -31,7 +31,7 @@ test("what means nothing beside another option is named", async () => {
 test.each([
   ["stop", ["--at", "127.0.0.1:1", "--config", "node.properties"], "--config has no effect with --at"],
   ["scale", ["--after", "--voters", "0", "--brokers", "0", "--force"], "--force has no effect with --after"],
-])("kontiki %s %j says so", async (name, given, says) => {
+])("kontiki %s %j reports the unused option", async (name, given, says) => {
   const program = new Command();
   stopCommand(program);
   scaleCommand(program);

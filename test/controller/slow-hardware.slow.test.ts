@@ -27,7 +27,7 @@ class Cluster extends LiveCluster {
     return active;
   }
 
-  /** Node 4, which is no voter. It is not started. */
+  /** Adds node 4, which is not a voter, without starting it. */
   addBroker(): SimNode {
     const settings = {
       "node.id": "4",
@@ -55,7 +55,7 @@ class Cluster extends LiveCluster {
     return [1, 2, 3].map((id) => all.filter((leader) => leader === id).length);
   }
 
-  /** @returns how long it takes */
+  /** @returns the time until leadership is balanced */
   async balanced(): Promise<number> {
     const sinceMs = this.sim.nowMs;
     await this.until("leadership is balanced", () => this.leaders.every((count) => count === 2));
@@ -76,7 +76,7 @@ function topic(name: string, partitions = 1, configs: NewTopic["configs"] = []):
   return { name, partitions, replicationFactor: 3, assignments: [], configs };
 }
 
-/** Each has 27 kB of settings. */
+/** Each topic has 27 kB of configuration. */
 function largeTopics(count: number): readonly NewTopic[] {
   const value = Array.from({ length: 1_500 }, (_, i) => `${10_000_000 + i}:10000000`).join();
   const configs = [{ name: "leader.replication.throttled.replicas", value }];
@@ -102,7 +102,8 @@ test.each([
   expect(unhealthyReason(live.cluster)).toBeNull();
   expect(live.active.quorum.term).toBe(term);
   expect(live.count(/broker registered/)).toBe(4);
-  // The killed broker really is silent until it has registered again, which one 700 ms fsync can make noticeable.
+  // The killed broker sends no heartbeats until it has registered again. A single 700 ms fsync can make that gap long
+  // enough to be logged.
   const returned = live.lines.findLastIndex((line) => line.includes("broker registered"));
   const running = live.lines.filter((line, i) => i > returned || !line.includes(`"broker":${before.id}`));
   expect(running.filter((line) => /broker fenced.*silence|missed heartbeats/.test(line))).toEqual([]);
@@ -130,7 +131,7 @@ test.each([0, 125, 250, 375])("a broker stays active if responses are held for 2
   live.sim.network.watch = ({ to }) => (to === "n4" ? Math.max(0, untilMs - live.sim.nowMs) : 0);
   await live.until("it is over", () => !broker.isReady || live.sim.nowMs > untilMs + 5_000);
   expect(broker.isReady).toBe(true);
-  expect(live.image.position).toBe(position); // neither fenced nor drained
+  expect(live.image.position).toBe(position); // The broker was neither fenced nor drained.
 });
 
 test("a broker whose stream hangs returns to the controller that the voters name, and is not fenced", async () => {
@@ -149,7 +150,7 @@ test("a broker whose stream hangs returns to the controller that the voters name
 
 test.each([250_000, 50_000])("a new broker joins after one transfer of 2.7 MB at %i B/s", async (bytesPerSecond) => {
   const live = await Cluster.of();
-  // After more than 8 MiB of changes, the feed begins with a snapshot.
+  // After more than 8 MiB of changes, the metadata feed starts with a snapshot.
   const topics = largeTopics(100);
   const names = topics.map(({ name }) => ({ name, id: null }));
   for (let i = 0; i < 4; i++) {
@@ -311,15 +312,18 @@ test("a broker that keeps crashing waits twice as long for its leaders each time
   }
 });
 
-test.each(["a pause", "a restart with auto.leader.rebalance.enable=false"])("leaders stay after %s", async (what) => {
-  const live = await Cluster.of({ "auto.leader.rebalance.enable": String(what === "a pause") });
-  await live.create([topic("t", 6)]);
-  const { id, machine } = live.cluster.node((live.active.id % 3) + 1);
-  if (what === "a pause") machine.freeze("process");
-  else machine.crash();
-  await live.sim.sleep(2_000);
-  machine.resume();
-  await live.healthy();
-  await live.sim.sleep(30_000);
-  expect(live.leaders[id - 1]).toBe(0);
-});
+test.each(["a pause", "a restart with auto.leader.rebalance.enable=false"])(
+  "leaders are unchanged after %s",
+  async (what) => {
+    const live = await Cluster.of({ "auto.leader.rebalance.enable": String(what === "a pause") });
+    await live.create([topic("t", 6)]);
+    const { id, machine } = live.cluster.node((live.active.id % 3) + 1);
+    if (what === "a pause") machine.freeze("process");
+    else machine.crash();
+    await live.sim.sleep(2_000);
+    machine.resume();
+    await live.healthy();
+    await live.sim.sleep(30_000);
+    expect(live.leaders[id - 1]).toBe(0);
+  },
+);

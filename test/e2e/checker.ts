@@ -1,4 +1,7 @@
-/** Compares what clients were told with what is finally in the log: lost, doubled or reordered values are named. Unknown outcomes may be there or not. */
+/**
+ * Compares the outcomes that clients received with the final log, and reports lost, duplicated or reordered values. A
+ * value with an unknown outcome may be present or absent.
+ */
 
 export interface Sent {
   readonly value: string;

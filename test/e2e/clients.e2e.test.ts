@@ -8,7 +8,7 @@ import { COORDINATORS, ProcessCluster, until } from "./cluster.js";
 let cluster: ProcessCluster;
 let kafka: Kafka;
 
-/** Its default long poll of 5 s holds up each disconnect, so only one test keeps it. */
+/** The default long poll of kafkajs (5 s) delays each disconnect, so only one test uses it. */
 async function consumeAll(
   topic: string,
   count: number,
@@ -61,14 +61,15 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
       await admin.disconnect();
     });
 
-    test("produces with acks 0, 1 and all, keys, headers and gzip, to topics made by first use", async () => {
+    test("produces with acks 0, 1 and all, keys, headers and gzip, to auto-created topics", async () => {
       for (const acks of [-1, 1, 0]) {
         for (const compression of [CompressionTypes.None, CompressionTypes.GZIP]) {
           const topic = `first-use-${acks}-${compression}`;
           const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
           await producer.connect();
           if (acks === 0) {
-            // Nobody tells a producer without acknowledgements that the topic is not there yet: made first, and until its leader takes writes.
+            // With acks=0, a producer gets no error if the topic does not exist yet. So first create the topic, and
+            // wait until its leader accepts writes.
             const before = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
             await before.connect();
             await before.send({ topic, acks: -1, messages: [{ key: "first", value: "first" }] });
@@ -114,9 +115,9 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     });
   });
 
-  // Brokers do this among themselves: once is enough.
+  // This involves only the brokers, so one coordination mode is enough.
   test.runIf(coordination === "raft")(
-    "a consumer killed with kill -9 and started again reads on once the dead one's session of 6 s is over",
+    "a consumer restarted after kill -9 resumes once its previous 6 s session has expired",
     async () => {
       const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
       await producer.connect();

@@ -1,4 +1,7 @@
-/** Real node processes on loopback: started from the build, killed, frozen and restarted by id, always cleaned up. Ends only what it started. */
+/**
+ * Real node processes on loopback, started from the build. Tests kill, freeze and restart them by node id. Cleanup
+ * always runs, and ends only the processes that were started here.
+ */
 import { execFile, spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,13 +31,13 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** For tests of what clients see: they are to see the same with either. */
+/** For tests of client-visible behavior, which must be the same in both coordination modes. */
 export const COORDINATORS: readonly Coordinator[] = ["raft", "zookeeper"];
 
 export class ProcessCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "kontiki-e2e-"));
   readonly nodes = new Map<number, RunningNode>();
-  /** A server of ours, where that coordinates the nodes. */
+  /** Kontiki's ZooKeeper server, if the cluster is coordinated by it. */
   zookeeper: RunningNode | null = null;
 
   private constructor(
@@ -45,7 +48,7 @@ export class ProcessCluster {
     readonly settingsOf: (id: number, cluster: ProcessCluster) => Settings,
   ) {}
 
-  /** @param settingsOf  what one node has besides */
+  /** @param settingsOf additional settings for an individual node */
   static async start(
     count: number,
     more: Settings = {},
@@ -71,7 +74,10 @@ export class ProcessCluster {
     return this.ports.map((port) => `127.0.0.1:${port}`);
   }
 
-  /** One more node, which the settings of the others do not name. @returns where its controller listens */
+  /**
+   * Starts an additional node that is not listed in the other nodes' settings.
+   * @returns the address of its controller listener
+   */
   async join(): Promise<string> {
     const [port = 0, controllerPort = 0] = await freePorts(2);
     const id = this.ports.length + 1;
@@ -154,17 +160,17 @@ export class ProcessCluster {
     this.nodes.get(id)?.process?.kill(name);
   }
 
-  /** A command line as a user of this cluster would start it. */
+  /** Starts a CLI command against this cluster, as a user would. */
   terminal(...words: readonly string[]): ChildProcessWithoutNullStreams {
     return spawn(process.execPath, [MAIN, ...words], { env: this.#environment });
   }
 
-  /** The same, to its end. */
+  /** Like `terminal`, but waits for the command to exit. */
   command(...words: readonly string[]): Promise<Ended> {
     return this.#run(words, this.#environment);
   }
 
-  /** A command line with the settings of a node. */
+  /** Runs a CLI command with the settings of a node. */
   commandOn(id: number, ...words: readonly string[]): Promise<Ended> {
     return this.#run(words, { ...process.env, ...this.#variablesOf(id, this) });
   }
@@ -177,7 +183,7 @@ export class ProcessCluster {
     });
   }
 
-  /** What `kontiki status --json` shows, whether all is healthy or not. */
+  /** The output of `kontiki status --json`, even if the cluster is unhealthy. */
   async status(): Promise<unknown> {
     const { code, stdout, stderr } = await this.command("status", "--json");
     if (code !== 0 && code !== 2) throw new Error(`status ended with ${code}: ${stderr}`);
@@ -188,7 +194,7 @@ export class ProcessCluster {
     return { ...process.env, ...WITHOUT_EXTRA_CA_CERTS, KONTIKI_BOOTSTRAP: this.brokers.join(",") };
   }
 
-  /** The last lines of every node, for a failure's message. */
+  /** The last log lines of every node, for failure messages. */
   tail(): string {
     const lines = (name: string, { lines: all }: RunningNode) => `${name}:\n${all.slice(-15).join("\n")}`;
     return [
@@ -207,7 +213,9 @@ export class ProcessCluster {
 
 let rowOffset = 0;
 
-/** The first of so many neighbours that are free, with those a thousand above, as `kontiki dev` wants them. */
+/**
+ * Returns the first of `count` consecutive free ports. The ports 1000 higher are also free, as `kontiki dev` requires.
+ */
 export async function freeRow(count: number): Promise<number> {
   const [start = 0, end = 0] = (process.env["TEST_KONTIKI_ROWS"] ?? "21000-22000").split("-").map(Number);
   for (let tries = 0; tries < end - start; tries++) {

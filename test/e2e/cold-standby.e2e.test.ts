@@ -1,4 +1,7 @@
-/** The switch of `kontiki compare` that takes a standby controller's image away, on a node as the comparison starts it. */
+/**
+ * Tests the `kontiki compare` switch that stops a standby controller from keeping the metadata image, on a node started
+ * the way the comparison starts it.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +34,7 @@ function kill(node: Child): Promise<void> {
   });
 }
 
-/** Starts a quorum of one, and waits until it controls. */
+/** Starts a single-voter quorum, and waits until its controller is active. */
 async function start(contender: Configuration | undefined, ports: readonly number[]) {
   if (contender === undefined) throw new Error("the comparison has no such contender");
   const [client, control] = ports.map((port) => ({ port, advertised: port })) as [Port, Port];
@@ -60,7 +63,7 @@ async function start(contender: Configuration | undefined, ports: readonly numbe
 
 type Port = ClusterPlan["nodes"][number]["client"];
 
-test("a cold standby loads all metadata once it is elected, before it is active; another one has it already", async () => {
+test("a cold standby loads all metadata between election and activation, and a warm standby does not", async () => {
   const ports = await freePorts(2);
   const warm = await start(configurations(["raft"])[0], ports);
   expect(warm.beforeActive.filter((line) => line.includes("cold standby"))).toEqual([]);

@@ -1,4 +1,7 @@
-/** A log whose compaction by an earlier build left batches without records at its start and its end, read by a client that cannot go on from one. */
+/**
+ * Compaction by an earlier build left empty batches at the start and the end of a log. The client that reads it here
+ * cannot advance past an empty batch.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, type Consumer } from "kafkajs";
@@ -49,7 +52,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-test("kafkajs reads all of it, waits at its end like at any other, and goes on", async () => {
+test("kafkajs reads the whole log, long-polls at its end, and receives later records", async () => {
   const keys: string[] = [];
   const fetchMs: number[] = [];
   await consumer.connect();
@@ -59,7 +62,7 @@ test("kafkajs reads all of it, waits at its end like at any other, and goes on",
   await until(30_000, "both records are read", () => keys.length === 2);
   expect(keys).toEqual(["large", "small"]);
 
-  const before = fetchMs.length + 1; // one may be under way that began with a record
+  const before = fetchMs.length + 1; // Skip one fetch, which may have started while a record was still available.
   await until(30_000, "three more fetches", () => fetchMs.length >= before + 3);
   for (const ms of fetchMs.slice(before, before + 3)) expect(ms).toBeGreaterThan(WAIT_MS / 2);
 

@@ -1,4 +1,7 @@
-/** `kontiki compare` as people run it: what it says of fairness and safety, and that nothing of it is left behind, also when it is broken off. */
+/**
+ * `kontiki compare` as users run it: what it reports about fairness and safety, and that it leaves no processes or
+ * files behind, even if it is interrupted.
+ */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,11 +18,11 @@ afterEach(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Its temporary files are below `folder`. */
+/** The command writes its temporary files under `folder`. */
 const compare = (...words: readonly string[]) =>
   launchKontiki(["compare", ...words], { env: { TMPDIR: folder, NODE_DISABLE_COMPILE_CACHE: "1" } });
 
-test("all arms have the same lease, and no command of a deposed controller counts", async () => {
+test("all compared modes have the same lease, and no command of a deposed controller takes effect", async () => {
   const file = join(folder, "results.json");
   const { printed, ended } = compare("--rounds", "1", "--metrics", "stale-commands", "--json", "--out", file);
   expect(await ended, printed.stderr).toBe(0);
@@ -41,7 +44,7 @@ test("all arms have the same lease, and no command of a deposed controller count
   expect(replayed.printed.stdout).toContain("No command of an old controller was accepted");
 });
 
-test("--quick measures failover, shutdown and restart in both modes, and a failover is the sum of its stages", async () => {
+test("--quick measures failover, shutdown and restart in both modes, and a failover's stages add up", async () => {
   const { printed, ended } = compare("--quick", "--partitions", "100", "--json");
   expect(await ended, printed.stderr).toBe(0);
   const { measurements } = JSON.parse(printed.stdout) as Results;
@@ -100,7 +103,7 @@ function parentOf(pid: number): number | null {
   return text === "" ? null : Number(text.slice(text.lastIndexOf(")") + 2).split(" ")[1]);
 }
 
-/** One that has ended and that nobody has asked for yet does not count. */
+/** A zombie process does not count as alive. */
 function isAlive(pid: number): boolean {
   const text = procFile(`${pid}/stat`);
   return text !== "" && text.slice(text.lastIndexOf(")") + 2)[0] !== "Z";

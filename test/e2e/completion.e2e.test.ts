@@ -1,4 +1,4 @@
-/** Tab in the real shells, on a terminal that `script` provides. A shell that is not installed is skipped. */
+/** Tab completion in real shells, on a pseudo-terminal from `script`. Shells that are not installed are skipped. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -20,12 +20,13 @@ beforeAll(async () => {
   mkdirSync(join(home, "bin"));
   mkdirSync(join(home, "disk"));
   writeFileSync(join(home, "server.properties"), "");
-  // Completion is the real one; any other command only records its arguments.
+  // Completion requests run the real program. Any other command only records its arguments.
   const program = `#!/bin/sh
 case $1 in completion|__complete) exec "${process.execPath}" "${MAIN}" "$@";; esac
 IFS='|'; printf '%s\\n' "$*" >>"$TYPED"\n`;
   writeFileSync(join(home, "bin/kontiki"), program, { mode: 0o755 });
-  const { startTestCluster } = createRequire(MAIN)("./testing.js") as typeof testing; // the build loads much faster
+  // The built bundle loads much faster than the sources.
+  const { startTestCluster } = createRequire(MAIN)("./testing.js") as typeof testing;
   cluster = await startTestCluster({ topics: { orders: {}, prices: {} } });
   const admin = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).admin();
   await admin.connect();
@@ -76,7 +77,8 @@ test.for([
     };
     await enter(`${setup}; kontiki ready`);
     for (const [keys, words] of TYPED) {
-      const typed = expect.poll(() => enter(`kontiki ${keys}`), { timeout: 30_000 }); // on a busy machine the cluster may miss its second
+      // On a busy machine, the cluster may not respond within the one-second completion timeout.
+      const typed = expect.poll(() => enter(`kontiki ${keys}`), { timeout: 30_000 });
       await (typeof words === "string" ? typed.toBe(words) : typed.toMatch(words));
     }
   },
@@ -88,5 +90,6 @@ test("a cluster that does not answer delays Tab by a moment, and nothing is repo
   onTestFinished(() => void silent.close());
   const line = `kontiki consume --bootstrap 127.0.0.1:${(silent.address() as AddressInfo).port} `;
   const answer = await promisify(execFile)(process.execPath, [MAIN, "__complete", "--", "zsh", line]);
-  expect(answer).toEqual({ stdout: "words\n", stderr: "" }); // a command would note after 2 s that it still tries
+  // A normal command would print a notice after 2 s that it is still trying.
+  expect(answer).toEqual({ stdout: "words\n", stderr: "" });
 });

@@ -20,9 +20,9 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
   });
   afterAll(() => cluster.close());
 
-  describe("@platformatic/kafka, a topic of its own for each", () => {
+  describe("@platformatic/kafka, with one topic per codec", () => {
     for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"] satisfies CompressionAlgorithmValue[]) {
-      // That client leaves zstd to Node, which has it from 22.15 on.
+      // This client uses Node's zstd support, which was added in Node 22.15.
       test.skipIf(compression === "zstd" && !("zstdCompressSync" in zlib))(
         `reads what it wrote with ${compression}`,
         async () => {
@@ -66,7 +66,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     }
   });
 
-  describe("kafkajs, with the codecs that it leaves to add-ons", () => {
+  describe("kafkajs, with add-on codecs", () => {
     for (const name of ["gzip", "snappy raw", "snappy xerial", "lz4", "zstd"] satisfies CodecName[]) {
       test(`reads what it wrote with ${name}, keys and headers too`, async (context) => {
         const compression = useCodec(name);
@@ -97,7 +97,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     }
   });
 
-  test("kafkajs: a group of two shares the partitions, takes over when one leaves, goes on where the commits are, and seeks", async () => {
+  test("kafkajs: two consumers share partitions, take over on leave, resume from commits, and seek", async () => {
     const topic = "shared";
     const admin = kafka.admin();
     await admin.connect();

@@ -1,4 +1,7 @@
-/** The console as real processes serve it, with its thread: a node with TLS, logins and ACLs, and `kontiki dev`. */
+/**
+ * The console served by real processes from its own thread: a node with TLS, authentication and ACLs, and `kontiki
+ * dev`.
+ */
 import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../src/tools/access/acls.js";
@@ -15,13 +18,14 @@ import { freeRow, ProcessCluster, until } from "./cluster.js";
 
 const PATIENCE = { timeout: 30_000 };
 
-test("a node logs browsers in at its listener for clients, although its own listener lets everybody do everything", async () => {
+test("browsers authenticate against the client listener, even if the inter-broker listener is unrestricted", async () => {
   const authority = Authority.create();
   const identity = authority.issue();
   const [outer = 0, published = 0] = await freePorts(2);
   const cluster = await ProcessCluster.start(1, {}, "raft", (_, { ports: [inner], controllerPorts: [controller] }) => ({
     listeners: `INNER://127.0.0.1:${inner},OUTER://127.0.0.1:${outer},CONTROLLER://127.0.0.1:${controller}`,
-    "advertised.listeners": `INNER://127.0.0.1:${inner},OUTER://127.0.0.1:${published}`, // as in a container
+    // The advertised port differs from the bound port, as in a container.
+    "advertised.listeners": `INNER://127.0.0.1:${inner},OUTER://127.0.0.1:${published}`,
     "listener.security.protocol.map": "INNER:PLAINTEXT,OUTER:SASL_SSL,CONTROLLER:PLAINTEXT",
     "inter.broker.listener.name": "INNER",
     "ssl.keystore.key": identity.key,
@@ -65,7 +69,7 @@ test("a node logs browsers in at its listener for clients, although its own list
   expect(log()).not.toContain("alice-secret");
 });
 
-test("that of kontiki dev takes another port if its own is in use, and outlives the nodes", async () => {
+test("the kontiki dev console uses another port if its own is in use, and outlives the nodes", async () => {
   const [port, [taken = 0]] = [await freeRow(1), await freePorts(1)];
   const squatter = createServer();
   await new Promise<void>((resolve) => squatter.listen(taken, "127.0.0.1", resolve));

@@ -13,7 +13,7 @@ async function produce(line: string): Promise<void> {
   expect(await once(child, "exit")).toEqual([0, null]);
 }
 
-test("a member commits what it has printed at Ctrl-C, and nothing that a closed pipe has refused", async () => {
+test("a member commits what it has printed at Ctrl-C, but no record that it failed to write to a pipe", async () => {
   const words = ["consume", "orders", "--group", "tail"];
   expect((await cluster.command("topics", "create", "orders", "--partitions", "1")).code).toBe(0);
   await produce("one");

@@ -21,10 +21,10 @@ async function dev(words: readonly string[], environment?: NodeJS.ProcessEnv) {
   return { ...started, port: port() ?? "", control, ask };
 }
 
-test("a test steers faults and time, and Ctrl-C ends the cluster well", async () => {
+test("a test controls faults and time, and Ctrl-C shuts the cluster down cleanly", async () => {
   const { child, printed, ended, ask, control } = await dev(["--port", "0", "--clock", "manual"], {
     KAFKA_LOG_RETENTION_HOURS: "1",
-    KAFKA_NODE_ID: "7", // overridden
+    KAFKA_NODE_ID: "7", // `kontiki dev` overrides this setting.
   });
   expect(printed.stdout).toMatch(/kontiki is ready: a test cluster of 3 nodes, all in this process\ndata: in memory/);
   await ask("POST", "/topics", { orders: {} });
@@ -46,7 +46,7 @@ test("a test steers faults and time, and Ctrl-C ends the cluster well", async ()
   expect(await ended).toMatchObject({ code: 0, error: "", out: expect.stringMatching(/broker fenced +broker=2/) });
 });
 
-test("SIGTERM names the faults that never struck, with exit code 1", async () => {
+test("SIGTERM lists the faults that never triggered, and exits with code 1", async () => {
   const [port] = await freePorts(1);
   const { child, ended, ask } = await dev(["--nodes", "1", "--port", String(port)]);
   expect(await ask("GET", "/cluster")).toMatchObject({ bootstrap: [`127.0.0.1:${port}`] });
@@ -81,7 +81,7 @@ test.each([
   ["--clock manual", "add --control"],
   ["--idle", "add --control"],
   ["--port 0", "--port 0: must be from 1"],
-])("dev %s is refused", async (words, why) =>
+])("dev %s is rejected", async (words, why) =>
   expect(await kontiki(["dev", ...words.split(" ")]).ended).toMatchObject({
     code: 2,
     error: expect.stringContaining(why),

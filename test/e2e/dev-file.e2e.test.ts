@@ -34,7 +34,7 @@ test.each(["--ephemeral", "--control 0"])("dev %s starts with the file applied",
   expect(stdout).toContain("{user: shop, producer_byte_rate: 10MiB}");
 });
 
-test.each(["--ephemeral", "--control 0"])("dev %s ends where the cluster refuses the file", async (mode) => {
+test.each(["--ephemeral", "--control 0"])("dev %s exits if the cluster rejects the file", async (mode) => {
   const { ended, said } = await dev("topics:\n  a: {config: {segment.bytes: 1}}", mode);
   expect(await ended).toBe(1);
   expect(said()).toMatch(/kontiki: cluster\.yaml:2: topic a: .*segment\.bytes/);

@@ -1,4 +1,4 @@
-/** `kontiki dev` in a project that git looks after. */
+/** `kontiki dev` inside a git working tree. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { devNull, tmpdir } from "node:os";
@@ -29,7 +29,7 @@ async function project() {
   return { cwd, git, kontiki, duringDev, status: () => git("status", "--porcelain", "--untracked-files=all") };
 }
 
-test("git sees the project's own files in ./data and none of the nodes', also of data that was not hidden", async () => {
+test("git sees the project's files in ./data but not the nodes' files, even those of an earlier build", async () => {
   const { cwd, git, kontiki, duringDev, status } = await project();
   mkdirSync(join(cwd, "data"));
   for (const name of ["tracked.csv", "untracked.csv"]) writeFileSync(join(cwd, "data", name), "a\n");
@@ -38,13 +38,13 @@ test("git sees the project's own files in ./data and none of the nodes', also of
   await duringDev([], () => kontiki(["produce", "orders", "--create"], "kept\n"));
   expect(status()).toBe(own);
 
-  rmSync(join(cwd, "data/node-1/.gitignore")); // as earlier builds left it
+  rmSync(join(cwd, "data/node-1/.gitignore")); // Earlier builds did not write this file.
   expect(status()).toContain("data/node-1/meta.properties");
   await duringDev([], () => expect(kontiki(["consume", "orders", "--no-follow"])).toBe("kept\n"));
   expect(status()).toBe(own);
 });
 
-test("nor does it see those of the ZooKeeper server", async () => {
+test("git ignores the ZooKeeper server's files", async () => {
   const { duringDev, status } = await project();
   await duringDev(["--coordination", "zookeeper"], () => expect(status()).toBe(""));
   expect(status()).toBe("");

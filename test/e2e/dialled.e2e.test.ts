@@ -41,7 +41,7 @@ async function connect(port: number): Promise<KafkaClient> {
 
 const hostsOf = async (client: KafkaClient) => (await client.metadata([])).brokers.map(({ host }) => host);
 
-test("every response has the address that was dialled, and check says so", async () => {
+test("every response advertises the address that the client dialled, and check reports it", async () => {
   const client = await connect(await start(1, ""));
   expect(await hostsOf(client)).toEqual(["127.0.0.1"]);
   expect((await client.ask(DescribeClusterRequest, DescribeClusterResponse, {})).brokers).toMatchObject([
@@ -53,21 +53,21 @@ test("every response has the address that was dialled, and check says so", async
   expect(await check(client)).toMatchObject({ exitCode: 0, data: { listener: "PLAINTEXT", dialled: true } });
 });
 
-test("an advertised address wins", async () => {
+test("a configured advertised address takes precedence", async () => {
   expect(await hostsOf(await connect(await start(1, "localhost")))).toEqual(["localhost"]);
 });
 
-test("with the setting off it is the machine's name", async () => {
+test("with the setting disabled, the machine's host name is advertised", async () => {
   const port = await start(1, "", { "kontiki.advertise.dialled": "false" });
   expect(await hostsOf(await connect(port))).toEqual([await machineName()]);
 });
 
-test("with two brokers it is the machine's name", async () => {
+test("with two brokers, the machine's host name is advertised", async () => {
   const [client, name] = await Promise.all([start(2, "").then(connect), machineName()]);
   await expect.poll(() => hostsOf(client), { timeout: 20_000 }).toEqual([name, name]);
 });
 
-test("a TLS client is told the name that it asked for", async () => {
+test("a TLS client receives the server name that it requested", async () => {
   const authority = Authority.create();
   const { key, chain } = authority.issue({ names: ["one.example", "two.example"] });
   const port = await start(1, "", {

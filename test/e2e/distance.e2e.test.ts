@@ -1,6 +1,7 @@
 /**
- * Real nodes 200 ms apart, by real sockets: HTTP/2's windows and all that comes before a message. What takes longer there, and elections under it, is in
- * test/testing/simulator/scenarios/distance.slow.test.ts, where no busy machine can spoil the time.
+ * Real nodes with a 200 ms round trip over real sockets, which covers HTTP/2 flow control and connection setup. Longer
+ * scenarios, including elections, are in test/testing/simulator/scenarios/distance.slow.test.ts, where machine load
+ * cannot distort the timing.
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
@@ -22,31 +23,35 @@ const SETTINGS = {
 let far: FarCluster;
 afterEach(() => far.close());
 
-/** Who was elected, by the nodes' own words. */
+/** The elected leaders, according to the nodes' logs. */
 const elections = () =>
   [...far.cluster.nodes].flatMap(([id, { lines }]) =>
     lines.filter((line) => line.includes('"event":"controller-elected"')).map(() => id),
   );
 
-/** A machine that is too busy may hold an election by itself: then it is asked once more. Distance would cost the second try its leader too. */
+/**
+ * An overloaded machine can cause an election, so the command is retried once. If the latency caused the election, the
+ * retry would lose its leader too.
+ */
 async function change(command: (client: KafkaClient) => Promise<void>, node = 1): Promise<void> {
   const before = elections().length;
   const ask = () => withClient(far.cluster.ports[node - 1] ?? 0, command, ANSWER_MS);
   await ask().catch(async (error: unknown) => {
-    // A leader that steps down refuses at once, before its successor is elected.
+    // A leader that steps down rejects the request immediately, before its successor is elected.
     await until(ELECTION_MS, `an election explains ${String(error)}`, () => elections().length > before);
     return ask();
   });
 }
 
-test("behind a line of a megabit a second an entry of half a MiB is committed, though it takes longer than an election", async () => {
+test("a 512 KiB entry commits over a 1 Mbit/s link, although that takes longer than an election timeout", async () => {
   far = await startFarCluster({ roundTripMs: 50, bytesPerSecond: 125_000 }, SETTINGS);
   const startMs = performance.now();
-  await change((client) => createRules(client, ITEMS), elections()[0]); // at the active controller's node: it is the quorum that has to carry it
+  // Sent to the active controller's node, so that only quorum replication crosses the slow link.
+  await change((client) => createRules(client, ITEMS), elections()[0]);
   expect(performance.now() - startMs).toBeGreaterThan(3_000);
 });
 
-test("nodes 200 ms apart take metadata in bulk, and records with acks=all", async () => {
+test("nodes 200 ms apart accept bulk metadata changes, and records with acks=all", async () => {
   far = await startFarCluster({ roundTripMs: 200 }, SETTINGS);
   await change((client) => setQuotas(client, ITEMS));
   await change((client) => createRules(client, ITEMS));
@@ -65,5 +70,6 @@ test("nodes 200 ms apart take metadata in bulk, and records with acks=all", asyn
     sentMs.push(performance.now() - startMs);
   }
   await producer.disconnect();
-  expect(Math.min(...sentMs)).toBeGreaterThan(195); // a follower is a round trip away: the relay is on the way
+  // Each send takes at least one round trip to a follower, which proves that replication passes through the relay.
+  expect(Math.min(...sentMs)).toBeGreaterThan(195);
 });

@@ -1,9 +1,9 @@
-/** `kontiki explain` tells a frozen process from a killed one. */
+/** `kontiki explain` distinguishes a frozen process from a killed one. */
 import { expect, onTestFinished, test } from "vitest";
 import type { Explanation } from "../../src/protocol/reports/diagnosis-types.js";
 import { ProcessCluster } from "./cluster.js";
 
-test("a node gets SIGSTOP, and then SIGKILL", async () => {
+test("explain distinguishes a node that got SIGSTOP from one that got SIGKILL", async () => {
   const cluster = await ProcessCluster.start(3);
   onTestFinished(() => cluster.close());
   expect((await cluster.command("topics", "create", "orders", "--partitions", "1", "--replicas", "3")).code).toBe(0);

@@ -1,8 +1,9 @@
 /**
- * Three nodes that are far from each other, and near to their clients: whatever one of them says to another passes a relay that takes its time.
+ * Three nodes with high latency to each other and low latency to their clients. All traffic between nodes passes
+ * through a relay that delays it.
  *
  *     node 1 ──┐                              ┌── node 1: quorum, brokers
- *     node 2 ──┼── a relay for each port of ──┼── node 2
+ *     node 2 ──┼──── one relay per port ──────┼── node 2
  *     node 3 ──┘                              └── node 3
  */
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
@@ -17,7 +18,7 @@ export interface FarCluster {
 }
 
 export async function startFarCluster(link: Link, more: { readonly [name: string]: string } = {}): Promise<FarCluster> {
-  const inner = await freePorts(NODES.length); // where brokers listen to each other
+  const inner = await freePorts(NODES.length); // The ports of the inter-broker listeners.
   const place: { cluster: ProcessCluster | null } = { cluster: null };
   const relays = await Promise.all([
     ...inner.map((_, i) => FarRelay.start(link, () => place.cluster?.controllerPorts[i] ?? 0)),

@@ -7,7 +7,7 @@ const PARTITIONS = 6;
 let cluster: ProcessCluster;
 let kafka: Kafka;
 
-/** Sends unique values to one partition, one after the other, until told to stop. */
+/** Sends unique values to one partition sequentially, until stopped. */
 async function send(
   producer: Producer,
   name: string,
@@ -23,14 +23,14 @@ async function send(
       await producer.send({ topic, acks: -1, messages: [{ value, partition }] });
       outcome = "acknowledged";
     } catch {
-      // Gave up after its retries: may be there or not. The same value is never sent again.
+      // The retries are exhausted, so the value may or may not be in the log. It is never sent again.
     }
     sent.push({ value, producer: name, sequence, partition, outcome });
-    if (outcome === "unknown") return; // an idempotent producer is of no more use after that
+    if (outcome === "unknown") return; // An idempotent producer is unusable after an unknown outcome.
   }
 }
 
-/** @param frozen a node that must not be asked: it would not answer */
+/** @param frozen a node to skip, because it would not respond */
 async function leaderOf(topic: string, partition: number, frozen = 0): Promise<number> {
   const others = cluster.brokers.filter((_, i) => i + 1 !== frozen);
   const admin = (frozen === 0 ? kafka : new Kafka({ brokers: others, logLevel: logLevel.NOTHING })).admin();
@@ -56,7 +56,7 @@ async function activeController(): Promise<number> {
 async function isrFull(topic: string): Promise<boolean> {
   const admin = kafka.admin();
   try {
-    await admin.connect(); // on a machine that is busy no node may listen yet
+    await admin.connect(); // On a busy machine, it is possible that no node is listening yet.
     const metadata = await admin.fetchTopicMetadata({ topics: [topic] });
     return metadata.topics[0]?.partitions.every((one) => one.leader >= 0 && one.isr.length === 3) ?? false;
   } catch {
@@ -101,7 +101,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
   });
   afterAll(() => cluster.close());
 
-  test("nothing acknowledged is lost, doubled or reordered while nodes are killed, frozen and restarted", async () => {
+  test("no acknowledged record is lost, duplicated or reordered as nodes are killed, frozen and restarted", async () => {
     const topic = "faults";
     const admin = kafka.admin();
     await admin.connect();
@@ -157,7 +157,8 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
       await moves("a leader was frozen");
       await until(40_000, "the ISR is full again", () => isrFull(topic));
 
-      const inTurn = coordination === "raft" ? [1, 2] : []; // nothing new there, and it takes a while
+      // Skipped with ZooKeeper, where these slow restarts would test nothing new.
+      const inTurn = coordination === "raft" ? [1, 2] : [];
       for (const id of inTurn) {
         await cluster.kill(id);
         cluster.launch(id);

@@ -1,4 +1,7 @@
-/** A real data set through the cluster: 100,000 flights, keyed by the airport they left. Some 200 keys of very uneven weight, each in order from end to end. */
+/**
+ * Sends a real data set through the cluster: 100,000 flights, keyed by origin airport. There are about 200 heavily
+ * skewed keys, and each must stay in order end to end.
+ */
 import { spawn, type ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -14,7 +17,7 @@ const BATCH = 4_000;
 
 type Row = readonly [offset: number, key: string, value: string];
 
-/** A consumer that lives in a process of its own and tells what it got. */
+/** A consumer that runs in its own process and reports the records that it receives. */
 class Consumer {
   readonly process: ChildProcess;
   assigned = 0;
@@ -32,7 +35,7 @@ class Consumer {
       try {
         told = JSON.parse(line) as typeof told;
       } catch {
-        return; // the last line of a killed process, cut short: never taken as received
+        return; // The truncated last line of a killed process does not count as received.
       }
       if ("joined" in told) this.assigned = told.joined;
       else {
@@ -55,11 +58,12 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     await cluster.close();
   });
 
-  test("100,000 flights come back as they went in, with one of three consumers killed half-way", async () => {
+  test("100,000 flights are consumed unchanged, with one of three consumers killed halfway", async () => {
     const flights = await readFlights(FLIGHTS);
     expect(flights.length).toBe(FLIGHTS);
     const source = new Map<string, string[]>();
-    const messages = flights.map(({ origin, text }, i) => ({ key: origin, value: `${i} ${text}` })); // numbered, so that no two are the same
+    // The values are numbered to make them unique.
+    const messages = flights.map(({ origin, text }, i) => ({ key: origin, value: `${i} ${text}` }));
     for (const { key, value } of messages) {
       const values = source.get(key);
       if (values === undefined) source.set(key, [value]);
@@ -83,7 +87,8 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     const offsets = await admin.fetchTopicOffsets(TOPIC);
     expect(offsets.reduce((sum, one) => sum + Number(one.high), 0)).toBe(flights.length);
 
-    // What came, by partition and offset; a record may come twice after the kill (at least once), and must then be the same.
+    // Received records, by partition and offset. After the kill, a record may be delivered twice (at least once), and
+    // both copies must then be identical.
     const log = new Map<number, (Row | undefined)[]>(
       Array.from({ length: PARTITIONS }, (_, partition) => [partition, []]),
     );

@@ -6,13 +6,13 @@ import { asyncBufferFromFile, parquetReadObjects } from "hyparquet";
 const FILE = join(__dirname, "../../node_modules/vega-datasets/data/flights-3m.parquet");
 const COLUMNS = ["date", "delay", "distance", "origin", "destination"];
 
-/** Its memory is spoilt by a second `init`. */
+/** Calling `init` a second time corrupts the module's memory. */
 const zstdReady = init();
 
 export interface Flight {
-  /** The airport it left, by its three letters. */
+  /** The three-letter code of the origin airport. */
   readonly origin: string;
-  /** All that is known of it, as JSON. */
+  /** All fields of the flight, as JSON. */
   readonly text: string;
 }
 

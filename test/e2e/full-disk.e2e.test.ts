@@ -7,7 +7,7 @@ import { type Layout, MIB, SmallCluster, whyNoSmallDisks } from "./small-disks.j
 const KEEP = { "kontiki.retention.under.pressure": "keep" };
 const DELETE = { "kontiki.retention.under.pressure": "delete" };
 const ALL = [1, 2, 3];
-/** The promise is a second; a machine that runs other tests gets more. */
+/** The documented limit is one second. The margin allows for a machine that runs other tests. */
 const RETURN_MS = 5_000;
 
 let running: SmallCluster | null = null;
@@ -63,22 +63,22 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   cluster.expectAllRunning();
 }
 
-test("a disk filled by a producer: it waits, the rest goes on, and a topic that may be deleted from does not fill it", () =>
+test("a full disk blocks only writes, and a topic that allows deletion under pressure cannot fill it", () =>
   fillAllAtOnce({ nodes: 1, bytes: 32 * MIB }));
 
-describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600_000 }, () => {
-  test("the same on three nodes at once", () => fillAllAtOnce({ nodes: 3 }));
+describe.runIf(process.env["KONTIKI_DISKS"] === "all")("with KONTIKI_DISKS=all", { timeout: 600_000 }, () => {
+  test("three nodes recover after their disks fill up at the same time", () => fillAllAtOnce({ nodes: 3 }));
 
-  test("the same with ZooKeeper", () => fillAllAtOnce({ nodes: 3, coordination: "zookeeper" }));
+  test("a cluster on ZooKeeper recovers from full disks", () => fillAllAtOnce({ nodes: 3, coordination: "zookeeper" }));
 
-  test("the same on XFS", async ({ skip }) => {
+  test("a node on XFS recovers from a full disk", async ({ skip }) => {
     const why = await whyNoSmallDisks("xfs");
     if (why !== null) skip(why);
     await fillAllAtOnce({ nodes: 1, fileSystem: "xfs" });
   });
 
   test.each(["a producer", "another writer"])(
-    "filled by %s on a leader, a follower and the active controller in turn",
+    "the disks of a leader, a follower and the active controller are filled in turn by %s",
     async (by) => {
       const cluster = await start({ nodes: 3 });
       for (const role of ["leader", "follower", "controller"]) {
@@ -110,7 +110,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
     },
   );
 
-  test("all disks filled by another writer: nothing is deleted for it, and reads and elections go on", async () => {
+  test("if another writer fills all disks, no data is deleted, and reads and elections continue", async () => {
     const cluster = await start({ nodes: 3 });
     const controller = await cluster.controller();
     const logs = await cluster.topic("logs", [controller, ...ALL.filter((id) => id !== controller)], DELETE);
@@ -135,7 +135,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
     cluster.expectAllRunning();
   });
 
-  test("one node: writes return after DeleteRecords, less retention, and a start on a disk without a byte", async () => {
+  test("a single node resumes writes after DeleteRecords, shorter retention, and a start on a full disk", async () => {
     const cluster = await start({ nodes: 1 });
     const kept = await cluster.topic("kept", [1], { ...KEEP, "segment.bytes": String(4 * MIB) });
     const alter = async (setting: string) =>
@@ -167,7 +167,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
     const writers = [];
     for (const name of ["a", "b", "c", "d"]) writers.push(await cluster.topic(name, ALL, KEEP));
     for (const writer of writers) await writer.insist(2 * MIB);
-    const disk = cluster.disk(1, 1); // the first has the metadata log
+    const disk = cluster.disk(1, 1); // The second disk, because the first holds the metadata log.
     await disk.losePower();
     for (const writer of writers) expectSoon(`disk failed, topic ${writer.topic}`, await writer.insist(MIB));
     const leaders = await Promise.all(writers.map(async ({ topic }) => (await cluster.partition(topic)).leader));

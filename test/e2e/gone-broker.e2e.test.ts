@@ -1,4 +1,7 @@
-/** A broker that is gone for good, as whoever runs the cluster meets it: status names it and says what to do, and doing just that makes the cluster healthy again. */
+/**
+ * A broker is lost permanently. `kontiki status` names it and says what to do, and following that advice makes the
+ * cluster healthy again.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ProcessCluster, until } from "./cluster.js";
 
@@ -9,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** A command as it was told, in quotes or at the end of a line. */
+/** Runs the command that the output suggests, in quotes or at the end of a line. */
 async function follow(told: string, wanted: RegExp): Promise<string> {
   const words = (wanted.exec(told)?.[0] ?? `nothing like ${String(wanted)} in: ${told}`).split(" ").slice(1);
   const { code, stdout, stderr } = await cluster.command(...words);
@@ -17,10 +20,11 @@ async function follow(told: string, wanted: RegExp): Promise<string> {
   return stdout;
 }
 
-test("it is forgotten, its partitions move, its vote goes", async () => {
+test("a lost broker is unregistered, its partitions are moved, and it is removed from the voters", async () => {
   await cluster.kill(3);
   for (const verb of ["create", "delete"])
-    expect(await cluster.command("topics", verb, "soon")).toMatchObject({ code: 0 }); // the quorum's leader may be the one that was killed
+    // The killed node may have been the quorum leader.
+    expect(await cluster.command("topics", verb, "soon")).toMatchObject({ code: 0 });
   let told = "";
   await until(30_000, "status misses it", async () => {
     const { code, stdout } = await cluster.command("status");
@@ -45,8 +49,8 @@ test("it is forgotten, its partitions move, its vote goes", async () => {
   );
 });
 
-test("without a quorum whatever has to be decided ends with that, and what need not be is shown", async () => {
-  await Promise.all([2, 3].map((id) => cluster.kill(id))); // node 3 is still there if this test runs alone
+test("without a quorum, changes fail with that reason, and read-only commands still work", async () => {
+  await Promise.all([2, 3].map((id) => cluster.kill(id))); // Node 3 is still running if this test runs alone.
   await until(30_000, "its leader knows that it leads nobody", async () =>
     (await cluster.command("status")).stdout.includes("quorum: no leader is known"),
   );

@@ -1,4 +1,7 @@
-/** The package as others install it, from the repository and from `npm pack`: the command runs, and a program starts a cluster of its own. */
+/**
+ * The package as users install it, from the repository and from `npm pack`: the command runs, and a program can start
+ * its own cluster.
+ */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,7 +36,7 @@ startCluster({ nodes: 1 }).then(async (cluster) => {
 });
 `;
 
-test("an installation without the tools of developers does not ask for them", () => {
+test("an installation without development dependencies skips the build", () => {
   const folder = join(work, "omit-dev");
   mkdirSync(folder);
   copyFileSync(join(REPOSITORY, "package.json"), join(folder, "package.json"));
@@ -73,7 +76,7 @@ test.for([
   const { child: dev, printed } = launch("npx", args, { cwd: folder, detached: true });
   try {
     await until(60_000, "it is ready", () => printed.stdout.includes("kontiki is ready"));
-    process.kill(-Number(dev.pid), "SIGINT"); // Ctrl-C goes to all of them
+    process.kill(-Number(dev.pid), "SIGINT"); // Like Ctrl-C, this signals the whole process group.
     await until(30_000, "it has stopped", () => hasExited(dev));
   } finally {
     if (!hasExited(dev)) process.kill(-Number(dev.pid), "SIGKILL");

@@ -1,4 +1,7 @@
-/** A quorum moves to a node that nobody was started with: it is added, and the others lose their votes one by one. */
+/**
+ * The quorum moves to a node that was not in the initial configuration: the node is added, and the original voters are
+ * removed one by one.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** What kafkajs leaves to add-ons: snappy by kafkajs-snappy (raw) or in xerial frames as Java writes it, lz4 and zstd by packages that stand outside our records code. */
+/**
+ * Codecs that kafkajs leaves to add-ons: snappy, either raw (kafkajs-snappy) or in xerial frames as Java writes it, and
+ * lz4 and zstd from packages that are independent of our records code.
+ */
 import { createRequire } from "node:module";
 import { init, compress as zstdCompress, decompress as zstdDecompress } from "@bokuweb/zstd-wasm";
 import { CompressionCodecs, CompressionTypes } from "kafkajs";
@@ -29,7 +32,7 @@ function snappy(framing: "raw" | "xerial"): Codec {
   };
 }
 
-/** Native and optional: null where there is no build for this machine. */
+/** An optional native module: null if it has no build for this machine. */
 function lz4(): Codec | null {
   let native: { compressFrame(bytes: Buffer): Promise<Buffer>; decompressFrame(bytes: Buffer): Promise<Buffer> };
   try {
@@ -43,7 +46,7 @@ function lz4(): Codec | null {
   };
 }
 
-/** Its memory is spoilt by a second `init`. */
+/** Calling `init` a second time corrupts the module's memory. */
 const zstdReady = init();
 
 const zstd: Codec = {
@@ -59,7 +62,10 @@ const zstd: Codec = {
 
 export type CodecName = "gzip" | "snappy raw" | "snappy xerial" | "lz4" | "zstd";
 
-/** Makes kafkajs use that codec from here on, and says under which type; null where it cannot be had. gzip is its own. */
+/**
+ * Registers the codec with kafkajs, and returns its compression type, or null if it is unavailable. gzip is built into
+ * kafkajs.
+ */
 export function useCodec(name: CodecName): CompressionTypes | null {
   const use = (type: Exclude<keyof typeof CompressionCodecs, symbol | string>, codec: Codec | null) => {
     if (codec === null) return null;

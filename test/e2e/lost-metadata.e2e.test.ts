@@ -1,4 +1,7 @@
-/** Nodes that have lost `meta.properties` or their metadata never start a new cluster, and their errors' advice works. */
+/**
+ * Nodes that have lost `meta.properties` or their metadata never bootstrap a new cluster, and the advice in their error
+ * messages works.
+ */
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
@@ -80,7 +83,7 @@ test("a single node that has lost its vote file is recovered from the renamed lo
   await expectRecords();
 });
 
-test("a voter without meta.properties rejoins, and prevents bootstrapping if the others have lost their metadata", async () => {
+test("a voter without meta.properties rejoins, and blocks a bootstrap if the others lost their metadata", async () => {
   await fill(3);
   await stop(1);
   for (const name of [META, `quorum/${META}`]) remove(1, name);
@@ -89,7 +92,7 @@ test("a voter without meta.properties rejoins, and prevents bootstrapping if the
   expect(outputOf(1)).toContain("cluster-joined");
   await until(WAIT_MS, "the cluster is healthy", async () => (await cluster.command("status")).code === 0);
 
-  await stop(1); // first, so that it does not have the last complete replica
+  await stop(1); // Stop node 1 first, so that it does not hold the last complete replica.
   await stop(2, 3);
   remove(1); // the node that would bootstrap has no data of its own
   remove(2, "quorum");

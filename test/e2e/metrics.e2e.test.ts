@@ -1,4 +1,7 @@
-/** What three real nodes tell Prometheus, held against what dashboards ask for, and against the chart's own rules and dashboard. */
+/**
+ * The Prometheus metrics of three real nodes, compared with what common dashboards query, and with the chart's own
+ * rules and dashboard.
+ */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { ConfigResourceTypes, Kafka, logLevel, Partitioners } from "kafkajs";
@@ -21,7 +24,8 @@ beforeAll(async () => {
   const admin = kafka.admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: "orders", numPartitions: PARTITIONS, replicationFactor: 3 }] });
-  // This producer is not idempotent: a partition that is not open yet would make it write to the others twice.
+  // This producer is not idempotent: if one partition were not open yet, the retry would duplicate records in the other
+  // partitions.
   await until(
     60_000,
     "all partitions have a leader",
@@ -68,7 +72,7 @@ function pick(samples: readonly Sample[], name: string, labels: Sample["labels"]
 
 const sum = (...which: Parameters<typeof pick>) => pick(...which).reduce((total, { value }) => total + value, 0);
 
-test("every name that known dashboards ask for is served, with its type and labels, and has a value", async () => {
+test("every metric that known dashboards query is served, with its type, labels and a value", async () => {
   const scrapes = await Promise.all([1, 2, 3].map(scrape));
   const samples = scrapes.flatMap((one) => one.samples);
   const wrong = KNOWN.flatMap(({ name, type, labels, moves }) => {
@@ -82,7 +86,7 @@ test("every name that known dashboards ask for is served, with its type and labe
   expect([...LEFT_OUT.keys()].filter((name) => pick(samples, name).length > 0)).toEqual([]);
 });
 
-test("sums over all nodes are those of the cluster: nothing is told twice", async () => {
+test("sums over all nodes equal the cluster totals, so nothing is reported twice", async () => {
   const samples = await all();
   const topic = { topic: "orders" };
   expect(sum(samples, "kafka_brokers")).toBe(3);
@@ -91,7 +95,7 @@ test("sums over all nodes are those of the cluster: nothing is told twice", asyn
   expect(sum(samples, "kafka_topic_partition_current_offset", topic)).toBe(RECORDS);
   expect(pick(samples, "kafka_topic_partition_current_offset", topic)).toHaveLength(PARTITIONS);
   expect(sum(samples, "kafka_topic_partition_in_sync_replica", topic)).toBe(3 * PARTITIONS);
-  expect(pick(samples, "kafka_log_log_size", topic)).toHaveLength(3 * PARTITIONS); // each replica has a size of its own
+  expect(pick(samples, "kafka_log_log_size", topic)).toHaveLength(3 * PARTITIONS); // Each replica reports its own size.
   expect(sum(samples, "kafka_server_brokertopicmetrics_messagesin_total", topic)).toBe(RECORDS);
   expect(sum(samples, "kafka_server_brokertopicmetrics_totalproducerequests_total", topic)).toBe(PARTITIONS);
   expect(sum(samples, "kafka_controller_kafkacontroller_globalpartitioncount")).toBe(
@@ -99,7 +103,7 @@ test("sums over all nodes are those of the cluster: nothing is told twice", asyn
   );
 });
 
-test("a group's lag counts partitions that others lead than its coordinator", async () => {
+test("a group's lag includes partitions that its coordinator does not lead", async () => {
   const samples = await all();
   const lag = pick(samples, "kafka_consumergroup_lag", { consumergroup: "slow" });
   expect(lag.map(({ labels, value }) => [labels["partition"], value]).sort()).toEqual(
@@ -107,7 +111,7 @@ test("a group's lag counts partitions that others lead than its coordinator", as
   );
   expect(sum(samples, "kafka_consumergroup_lag_sum", { consumergroup: "slow" })).toBe(RECORDS - 2 * PARTITIONS);
   expect(sum(samples, "kafka_consumergroup_members", { consumergroup: "quick" })).toBe(1);
-  await reader.disconnect(); // kafkajs spins for ever if a broker dies under it
+  await reader.disconnect(); // kafkajs spins forever if a broker dies while it is connected.
   expect(sum(await all(), "kafka_consumergroup_members", { consumergroup: "quick" })).toBe(0);
 });
 
@@ -131,14 +135,14 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     "kontiki_dead_letters_blocked_partitions",
     "kontiki_catch_up_idle_seconds",
     "kontiki_catch_up_receiving_seconds",
-    "kontiki_scrub_last_completion_timestamp_seconds", // the first pass begins after a minute
+    "kontiki_scrub_last_completion_timestamp_seconds", // The first scrub pass starts after a minute.
     "up",
   ];
   const tiered = /^kontiki_tier_|_remote|_uploaded_/; // see test/tools/cluster/tier-status.slow.test.ts
   expect([...used].filter((name) => !served.has(name) && !tiered.test(name) && !absent.includes(name))).toEqual([]);
 });
 
-test("by topic instead of by partition the sums stay, and the lines are few", async () => {
+test("with per-partition metrics disabled, per-topic metrics have the same sums", async () => {
   const admin = kafka.admin();
   await admin.connect();
   await admin.alterConfigs({
@@ -158,7 +162,7 @@ test("by topic instead of by partition the sums stay, and the lines are few", as
   expect(sum(samples, "kafka_consumergroup_lag", { consumergroup: "slow" })).toBe(RECORDS - 2 * PARTITIONS);
 });
 
-test("a broker that is gone shows, and tells of itself in words for people when it comes back", async () => {
+test("a lost broker shows in the metrics, and logs human-readable text when it restarts in text format", async () => {
   await cluster.kill(3);
   await until(30_000, "the others tell of it", async () => {
     const samples = await all([1, 2]);

@@ -1,4 +1,7 @@
-/** `kontiki lab old-consumer` as a user starts it: both ways on real sockets, a table, and nothing left behind. */
+/**
+ * `kontiki lab old-consumer` as a user runs it: it runs both the old consumer and the group coordinator on real
+ * sockets, prints a table, and cleans up.
+ */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +19,7 @@ function lab(...options: readonly string[]) {
   return { status, stdout, stderr };
 }
 
-test("four members, eight partitions: a row an event, and two sentences", () => {
+test("four members on eight partitions produce one row per event and two summary sentences", () => {
   const { status, stdout, stderr } = lab("--members", "4", "--partitions", "8", "--session", "1500ms");
   expect({ status, stderr: stderr.replace(/^(starting|old consumer|group coordinator).*\n/gm, "") }).toEqual({
     status: 0,
@@ -43,7 +46,7 @@ test("four members, eight partitions: a row an event, and two sentences", () => 
   rmSync(folder, { recursive: true });
 });
 
-test("what cannot be run is refused in one line", () => {
+test("invalid options are rejected with a one-line error", () => {
   expect(lab("--zookeeper", "zoo 1:2181")).toMatchObject({
     status: 2,
     stderr: expect.stringMatching(/^kontiki: --zookeeper: "zoo 1:2181" contains a space: .*\n$/) as string,

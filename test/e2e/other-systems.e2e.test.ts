@@ -1,4 +1,4 @@
-/** `kontiki dev` on Windows and macOS, as far as it can be tried on another system. */
+/** `kontiki dev` on Windows and macOS, as far as that can be tested on another operating system. */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
@@ -9,7 +9,7 @@ import { freeRow, until } from "./cluster.js";
 const work = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-systems-"));
 afterAll(() => fs.rmSync(work, { recursive: true, force: true }));
 
-/** On Windows `kill` ends a process at once, whichever signal it names. */
+/** On Windows, `kill` terminates a process immediately, whatever the signal. */
 const fakeOf = (platform: string) => `
 Object.defineProperty(process, "platform", { value: "${platform}" });
 const { ChildProcess } = require("node:child_process");
@@ -17,9 +17,9 @@ const { kill } = ChildProcess.prototype;
 if (process.platform === "win32") ChildProcess.prototype.kill = function () { return kill.call(this, "SIGKILL"); };
 `;
 
-/** The paths stay those of this system, and so do its disks: what is tried is that every way taken there leads somewhere. */
+/** Paths and disks remain those of the host system. This only checks that the platform-specific code paths work. */
 test.each(["win32", "darwin"])(
-  "kontiki dev starts and stops in good order where Node says that this is %s",
+  "kontiki dev starts and shuts down cleanly if Node reports the platform as %s",
   async (platform) => {
     const fake = path.join(work, `${platform}.cjs`);
     fs.writeFileSync(fake, fakeOf(platform));

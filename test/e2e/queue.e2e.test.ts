@@ -1,4 +1,7 @@
-/** `kontiki/queue` in processes, on a cluster of processes. QUEUE_KILLS=20 kills more nodes than the usual one. */
+/**
+ * `kontiki/queue` in real processes, against a cluster of real processes. QUEUE_KILLS=20 kills 20 nodes instead of the
+ * default of one.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -31,7 +34,7 @@ function node(given: readonly string[], onLine: (line: string) => void): ChildPr
   return child;
 }
 
-test("the manual's file, worker and sender run as they stand, and the process ends by itself", async () => {
+test("the manual's file, worker and sender run unmodified, and the process exits by itself", async () => {
   const manual = readFileSync(join(ROOT, "docs/develop/queues.md"), "utf8");
   const block = (language: string) => new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, "m").exec(manual)?.[1] ?? "";
   const file = join(cluster.folder, "cluster.yaml");
@@ -52,7 +55,7 @@ test("the manual's file, worker and sender run as they stand, and the process en
   expect(lines).toEqual(["mail to ada@example.org", "mail to grace@example.org"]);
 });
 
-test("with killed workers and nodes nothing is lost, nothing done comes again, and no job exceeds its limit", async () => {
+test("with workers and nodes killed, no job is lost, redelivered after completion, or retried too often", async () => {
   const { topic, group } = await jobs(at(), [], { partitions: 3, replicas: 3 });
   const events: { event: string; value: string; count: number }[] = [];
   const worker = () =>
@@ -71,7 +74,8 @@ test("with killed workers and nodes nothing is lost, nothing done comes again, a
     }
     await until(60_000, "work has begun", () => events.length > seen + 50);
     const { topics } = await withClient(at(), (one) => one.metadata(["__share_group_state"]));
-    const victim = round % 2 === 0 ? (topics[0]?.partitions[0]?.leaderId ?? 1) : 1 + (round % 3); // it leads jobs too
+    // This node also leads a partition of the jobs topic.
+    const victim = round % 2 === 0 ? (topics[0]?.partitions[0]?.leaderId ?? 1) : 1 + (round % 3);
     workers.shift()?.kill("SIGKILL");
     workers.push(worker());
     await cluster.kill(victim);

@@ -1,4 +1,7 @@
-/** Partitions move to another broker while a client writes them: nothing is lost or doubled, and the broker that they leave gives up what it had. */
+/**
+ * Partitions move to another broker while a client writes to them. No record is lost or duplicated, and the source
+ * broker deletes its replicas.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
@@ -11,7 +14,8 @@ let cluster: ProcessCluster;
 let kafka: Kafka;
 
 const foldersOf = (id: number) =>
-  readdirSync(join(cluster.folder, `node-${id}`)).filter((name) => /^moved-\d+$/.test(name)); // what is to be deleted goes by another name meanwhile
+  // Directories awaiting deletion are renamed, so they do not match.
+  readdirSync(join(cluster.folder, `node-${id}`)).filter((name) => /^moved-\d+$/.test(name));
 
 async function output({ stdout, stderr }: ReturnType<ProcessCluster["terminal"]>): Promise<string> {
   let said = "";
@@ -31,7 +35,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
   });
   afterAll(() => cluster.close());
 
-  test("all replicas of broker 1 move to broker 4, and by our own command back from broker 3", async () => {
+  test("all replicas move from broker 1 to broker 4, and then from broker 3 to broker 1 with the kontiki CLI", async () => {
     const admin = kafka.admin();
     await admin.connect();
     await admin.createTopics({
@@ -54,7 +58,8 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     });
     await producer.connect();
     let sent = 0;
-    // A call for each partition: kafkajs writes a record anew where its partition moves to another leader between two tries of a call that others have a part in.
+    // One send per partition: if a send spans several partitions and one changes its leader between two attempts,
+    // kafkajs writes the record again.
     const send = () =>
       Promise.all(
         Array.from({ length: PARTITIONS }, (_, partition) =>

@@ -1,4 +1,7 @@
-/** A node that cannot start says why in one line on standard error, whichever of its threads found out, and what to do. */
+/**
+ * A node that cannot start prints the cause and the remedy in one line on standard error, whichever of its threads
+ * detected the problem.
+ */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -14,7 +17,7 @@ import { freeRow, ProcessCluster } from "./cluster.js";
 const data = mkdtempSync(join(tmpdir(), "kontiki-refused-"));
 afterAll(() => rmSync(data, { recursive: true, force: true }));
 
-/** What it says on standard error before it ends. */
+/** Returns what the node prints on standard error before it exits. */
 function refusal(settings: ReadonlyMap<string, string>): string {
   const { status, stderr } = spawnSync(process.execPath, [join(__dirname, "../../dist/main.js"), "node"], {
     env: { ...process.env, ...settingsEnvironment(settings) },
@@ -28,7 +31,7 @@ function refusal(settings: ReadonlyMap<string, string>): string {
 const settingsOf = (ports: readonly number[]) =>
   nodeSettings({ index: 0, count: 1, ports: ports.slice(0, 1), controllerPorts: ports.slice(1), data });
 
-test.each(["clients", "controllers"] as const)("a port of %s that is in use", async (whose) => {
+test.each(["clients", "controllers"] as const)("a node does not start if its port for %s is in use", async (whose) => {
   const ports = await freePorts(2);
   const taken = createServer();
   const port = ports[whose === "clients" ? 0 : 1] ?? 0;
@@ -44,7 +47,7 @@ test.each(["clients", "controllers"] as const)("a port of %s that is in use", as
   }
 });
 
-/** Everything below a folder, with contents and the times at which anything was changed. */
+/** Lists everything under a directory, with contents and modification times. */
 function everythingIn(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .sort()
@@ -58,7 +61,7 @@ function everythingIn(folder: string): readonly string[] {
     });
 }
 
-test("a folder of Apache Kafka, in which Kafka can start again", async () => {
+test("a log directory of Apache Kafka is rejected, and remains usable by Kafka", async () => {
   const folder = join(data, "kafka");
   for (const name of ["__cluster_metadata-0", "orders-0"]) mkdirSync(join(folder, name), { recursive: true });
   writeFileSync(join(folder, "orders-0/00000000000000000000.log"), goldenFile("disk/txn-0/00000000000000000000.log"));
@@ -71,7 +74,7 @@ test("a folder of Apache Kafka, in which Kafka can start again", async () => {
   expect(everythingIn(folder)).toEqual(before);
 });
 
-test("a folder of another node, which is left as it was", async () => {
+test("a log directory of another node is rejected and left unchanged", async () => {
   const cluster = await ProcessCluster.start(1);
   try {
     await cluster.stop(1);
@@ -87,10 +90,10 @@ test("a folder of another node, which is left as it was", async () => {
   }
 });
 
-test("a cluster on folders that another one uses is refused with the reason, though one of them is free", async () => {
+test("a cluster on directories in use is rejected with the reason, even if one directory is free", async () => {
   const cluster = await ProcessCluster.start(3);
   try {
-    await cluster.kill(1); // its folder is free
+    await cluster.kill(1); // This releases the directory of node 1.
     const dev = cluster.terminal("dev", "--data", cluster.folder, "--port", String(await freeRow(3)));
     let said = "";
     for (const stream of [dev.stdout, dev.stderr]) stream.on("data", (bytes: Buffer) => (said += bytes.toString()));
@@ -111,7 +114,7 @@ test("a cluster on folders that another one uses is refused with the reason, tho
   }
 });
 
-test("rules of access that whoever reaches the controllers could change begin no cluster, and go on in one that is there", async () => {
+test("ACLs with an unprotected controller listener prevent a bootstrap, but only warn on a restart", async () => {
   const ports = await freePorts(2);
   const own = settingsOf(ports)
     .set("log.dirs", join(data, "exposed"))

@@ -1,6 +1,6 @@
 /**
- * Three real nodes repair each other's segments while clients write. TEST_KONTIKI_SEED selects other damage, although
- * the timing of the writes also affects which batches it hits.
+ * Three real nodes repair each other's segments while clients write. TEST_KONTIKI_SEED selects a different corruption
+ * pattern, although the timing of the writes also affects which batches are hit.
  */
 import { join } from "node:path";
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
@@ -109,7 +109,7 @@ async function sendToAll(sender: Pick<Producer, "send">, text: string): Promise<
     await sender.send({ topic: "orders", acks: -1, messages: [{ partition, value: padded(text) }] });
 }
 
-/** Gives each replica each kind of damage, but leaves one copy of each batch intact. */
+/** Applies each kind of corruption to each replica, but leaves one copy of each batch intact. */
 function damageAllReplicas(name: string): void {
   const replicas = NODES.map((node) => {
     const segments = closed(segmentsOf(node, name));
@@ -140,7 +140,7 @@ async function damageCompacted(node: number, name: string): Promise<void> {
   });
 }
 
-/** Checks that each replica has every offset, and that the replicas have the same bytes as far as they reach. */
+/** Checks that each replica has every offset, and that the replicas are byte-identical up to their common end. */
 function expectComplete(name: string, { isAtRest }: { readonly isAtRest: boolean }): void {
   const replicas = NODES.map((node) => segmentsOf(node, name));
   for (const [i, segments] of replicas.entries()) {
@@ -240,7 +240,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-test("random damage to all replicas under writes ends with identical, complete logs", async () => {
+test("random corruption of all replicas under writes ends with identical, complete logs", async () => {
   const [spared = 0, ...others] = seeded.shuffled(NODES);
   const writer = new Writer(await connected(), await connected("writer"));
   try {

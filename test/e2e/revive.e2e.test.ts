@@ -1,4 +1,4 @@
-/** A killed node of `kontiki dev` comes back with its records: by `kontiki revive`, and by itself. */
+/** A killed node of `kontiki dev` restarts with its records, either through `kontiki revive` or automatically. */
 import { spawnSync } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { register, subjectsOf } from "../node/registry-calls.js";
@@ -27,7 +27,7 @@ async function dev(nodes: number, restartAfter: string) {
   };
 }
 
-test("dev and status name the command that brings a killed node back, and it does", async () => {
+test("dev and status suggest the command that restarts a killed node, and the command works", async () => {
   const { port, registry, says, stop, kontiki, kill } = await dev(3, "never");
   const command = `revive --bootstrap 127.0.0.1:${port}`;
   expect((await register(registry, "a-value")).json).toMatchObject({ id: 1 });
@@ -46,7 +46,7 @@ test("dev and status name the command that brings a killed node back, and it doe
   expect(kontiki("revive")).toMatchObject({ status: 1, stderr: expect.stringContaining('no "kontiki dev"') });
 });
 
-test("the only node comes back by itself, with its records", async () => {
+test("a single node restarts automatically, with its records", async () => {
   const { registry, says, kontiki, kill } = await dev(1, "100ms");
   await register(registry, "kept-value");
   expect(kontiki("produce kept --create", "before\n")).toMatchObject({

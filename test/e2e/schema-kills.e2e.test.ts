@@ -1,4 +1,4 @@
-/** The schema registry on real nodes, whose leader is killed. KONTIKI_KILLS says how often. */
+/** The schema registry on real nodes, while its leader is killed. KONTIKI_KILLS sets the number of kills. */
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { ProcessCluster, until } from "./cluster.js";
@@ -8,7 +8,7 @@ const KILLS = Number(process.env["KONTIKI_KILLS"] ?? 1);
 /** Registrations before each kill, and after the last. */
 const BETWEEN = 30;
 
-test("six clients register while leaders are killed: no id is given twice, and none is lost", async () => {
+test("six clients register while leaders are killed: no id is assigned twice, and none is lost", async () => {
   const ports = await freePorts(IDS.length);
   const cluster = await ProcessCluster.start(IDS.length, {}, "raft", (id) => ({
     "kontiki.schemas.listener": `127.0.0.1:${ports[id - 1]}`,

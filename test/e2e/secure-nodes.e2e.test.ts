@@ -1,4 +1,7 @@
-/** Nodes that take each other for such by their certificates: who else does not get in, and how a running cluster comes to that, and from one authority to the next. */
+/**
+ * Nodes authenticate each other by certificate. Tests that other peers are rejected, and that a running cluster can
+ * migrate to TLS and then to another certificate authority.
+ */
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import * as net from "node:net";
 import { tmpdir } from "node:os";
@@ -24,7 +27,7 @@ afterEach(async () => {
 
 type Settings = { [name: string]: string };
 
-/** Certificates as nodes read them: a file that is replaced whole, since they look at it while we write. */
+/** The certificate files that nodes read. Each file is replaced atomically, because nodes may read it at any time. */
 class Store {
   constructor(readonly folder: string) {
     mkdirSync(folder, { recursive: true });
@@ -62,7 +65,7 @@ async function places(): Promise<Places> {
   return { first, clients: IDS.map((id) => `127.0.0.1:${first + id}`) };
 }
 
-/** Clients in plain text, brokers among themselves and the controllers by listeners of their own. */
+/** A plaintext listener for clients, and separate listeners for replication and for the controllers. */
 function layout({ first }: Places, protocols: { readonly replication: string; readonly controller: string }): Settings {
   return {
     listeners: `CLIENT://127.0.0.1:{id+${first}},REPLICATION://127.0.0.1:{id+${first + 4}},CONTROLLER://127.0.0.1:{id+${first + 1_000}}`,
@@ -73,7 +76,7 @@ function layout({ first }: Places, protocols: { readonly replication: string; re
   };
 }
 
-/** Writes one value after the other until it is told to end, then reads what there is. */
+/** Writes values sequentially until stopped, and then reads the topic back. */
 class Writer {
   readonly sent: Sent[] = [];
   #ends = false;
@@ -109,7 +112,7 @@ class Writer {
     await producer.disconnect();
   }
 
-  /** @returns what was lost, doubled, reordered or never sent */
+  /** @returns the values that were lost, duplicated, reordered or never sent */
   async end(): Promise<ReturnType<typeof check>> {
     this.#ends = true;
     await this.#running;
@@ -138,9 +141,9 @@ const inSync = async (all: ProcessCluster, { clients }: Places): Promise<boolean
   return code === 0 && stdout !== "";
 };
 
-/** One node after the other, each once the others can do without it. */
+/** A rolling restart: each node is stopped only once all replicas are in sync. */
 async function roll(all: ProcessCluster, where: Places, settings: Settings, ids = IDS): Promise<void> {
-  const more = all.more as Settings; // it is ours
+  const more = all.more as Settings; // The test owns this object, so it may modify it.
   for (const name of Object.keys(more)) delete more[name];
   Object.assign(more, settings);
   for (const id of ids) {
@@ -152,13 +155,13 @@ async function roll(all: ProcessCluster, where: Places, settings: Settings, ids 
   await until(60_000, "all is well at the end", () => inSync(all, where));
 }
 
-/** What a node has logged about certificates. */
+/** The node's log lines about certificates. */
 const complaints = (all: ProcessCluster, id: number): string =>
   (all.nodes.get(id)?.lines ?? [])
     .filter((line) => /rejected the other's certificate|certificate was rejected|a node of this cluster/.test(line))
     .join("\n");
 
-test("a producer notices nothing while a cluster goes from plain text to TLS, and from one authority to the next", async () => {
+test("a producer is unaffected by a migration from plaintext to TLS, and to another certificate authority", async () => {
   const where = await places();
   const [first, second] = [Authority.create("first"), Authority.create("second")];
   cluster = await ProcessCluster.start(3, { ...layout(where, { replication: "PLAINTEXT", controller: "PLAINTEXT" }) });
@@ -182,7 +185,7 @@ test("a producer notices nothing while a cluster goes from plain text to TLS, an
   await roll(cluster, where, { ...secure, "kontiki.controller.accepts": "PLAINTEXT,SSL" });
   await roll(cluster, where, { ...secure, ...rules });
 
-  // From here on nobody is told of new files: nodes that run see them by themselves.
+  // From here on, nodes get no notification of new files: running nodes detect them automatically.
   for (const [i, [from, trusted]] of [
     [first, [first, second]] as const,
     [second, [first, second]] as const,
@@ -191,18 +194,19 @@ test("a producer notices nothing while a cluster goes from plain text to TLS, an
     store.put(from.issue(NODE), trusted);
     await until(60_000, "all nodes have read them", () => IDS.every((id) => timesRead(all, id) === 2 * (i + 1)));
   }
-  await roll(cluster, where, { ...secure, ...rules }, [1]); // the others take it by its new certificate
+  // The other nodes accept the restarted node's new certificate.
+  await roll(cluster, where, { ...secure, ...rules }, [1]);
 
   expect(writer.sent.length).toBeGreaterThan(0);
   expect(await writer.end()).toEqual(CLEAN);
   for (const id of IDS) expect(complaints(cluster, id)).toBe("");
 }, 900_000);
 
-/** Certificates of the controllers' port, and of replication. */
+/** Counts certificate reloads, for both the controller listener and the replication listener. */
 const timesRead = (all: ProcessCluster, id: number): number =>
   (all.nodes.get(id)?.lines ?? []).filter((line) => line.includes("new certificates loaded")).length;
 
-test("nobody without a node's certificate reaches the quorum or replication", async () => {
+test("a peer without a node certificate cannot reach the quorum or the replication listener", async () => {
   const where = await places();
   const [ours, others] = [Authority.create("ours"), Authority.create("others")];
   const folder = mkdtempSync(join(tmpdir(), "kontiki-certificates-"));
@@ -259,14 +263,14 @@ test("nobody without a node's certificate reaches the quorum or replication", as
   rmSync(folder, { recursive: true });
 }, 300_000);
 
-/** Does a broker answer ApiVersions there? */
+/** Whether a broker responds to ApiVersions on this socket. */
 async function isGreeted(socket: net.Socket): Promise<boolean> {
   const header = { correlationId: 1, clientId: "test" };
   for (const part of encodeRequestFrame(ApiVersionsRequest, 0, header, {})) socket.write(part);
   return (await opening(socket)) !== null;
 }
 
-/** Does an HTTP/2 server begin there, by its settings? */
+/** Whether an HTTP/2 server sends its initial SETTINGS frame on this socket. */
 async function speaksFirst(socket: net.Socket): Promise<boolean> {
   const SETTINGS = 4;
   return (await opening(socket))?.[3] === SETTINGS;

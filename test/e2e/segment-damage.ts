@@ -1,4 +1,4 @@
-/** Reads and damages the segment files of running nodes. */
+/** Reads and corrupts the segment files of running nodes. */
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, truncateSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isIntact, readBatchHeader, splitBatches } from "../../src/protocol/records/batch.js";
@@ -24,7 +24,7 @@ export interface Segment {
 
 export interface Damage {
   readonly description: string;
-  /** The base offsets of the batches that it destroys. */
+  /** The base offsets of the batches that this corruption destroys. */
   readonly destroys: readonly number[];
   /** @returns false if the broker has removed the file in the meantime */
   inflict(): boolean;

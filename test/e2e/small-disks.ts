@@ -31,7 +31,7 @@ export interface Layout {
   readonly bytes?: number;
 }
 
-/** Null where they can be mounted. */
+/** Returns null if loop file systems can be mounted. */
 export async function whyNoSmallDisks(fileSystem: FileSystem = "ext4"): Promise<string | null> {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-disks-"));
   const disk = new Disk(folder, 1, fileSystem, sizeOf(fileSystem));
@@ -46,7 +46,7 @@ export async function whyNoSmallDisks(fileSystem: FileSystem = "ext4"): Promise<
   }
 }
 
-/** XFS has no smaller ones. */
+/** 300 MiB is the minimum size of an XFS file system. */
 const sizeOf = (fileSystem: FileSystem) => (fileSystem === "xfs" ? 300 : 64) * MIB;
 
 export class SmallCluster {
@@ -94,7 +94,10 @@ export class SmallCluster {
     return bavail * bsize;
   }
 
-  /** Somebody else takes all but so much. @returns how to give it back */
+  /**
+   * Simulates another writer that fills the disk until only `bytes` are free.
+   * @returns a function that frees the space
+   */
   leaveFree(id: number, bytes: number): () => void {
     const file = join(this.disk(id).path, "other");
     execFileSync("fallocate", ["-l", String(this.freeBytes(id) - bytes), file]);
@@ -105,7 +108,7 @@ export class SmallCluster {
     return withClient(this.processes.ports[id - 1] ?? 0, run);
   }
 
-  /** Of any node that runs. */
+  /** Runs the requests against any running node. */
   ask<T>(run: (client: KafkaClient) => Promise<T>): Promise<T> {
     return this.at([...this.processes.nodes].find(([, node]) => node.process !== null)?.[0] ?? 0, run);
   }
@@ -132,7 +135,7 @@ export class SmallCluster {
     return { topicId, leader: found?.leaderId ?? -1, isr: [...(found?.isrNodes ?? [])].sort() };
   }
 
-  /** With one partition, which the first of `replicas` leads. */
+  /** Creates a topic with one partition, led by the first of `replicas`. */
   async topic(topic: string, replicas: readonly number[], settings: Settings = {}): Promise<Writer> {
     const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
     const replicaAssignment = [{ partition: 0, replicas: [...replicas] }];
@@ -181,7 +184,10 @@ export class Writer {
     return this.acknowledged.size * RECORD_BYTES;
   }
 
-  /** Sends batches of 256 KiB with acks=all to the leader while `goesOn`, and ends at the first that is refused. */
+  /**
+   * Sends 256 KiB batches with acks=all to the leader while `goesOn` returns true, and stops at the first rejected
+   * batch.
+   */
   async write(goesOn: () => boolean): Promise<Answer> {
     const { leader, topicId } = await this.cluster.partition(this.topic);
     if (leader < 0) return { error: "LEADER_NOT_AVAILABLE", message: null };
@@ -193,7 +199,10 @@ export class Writer {
     });
   }
 
-  /** So much more, with retries. @returns the longest wait for an acknowledgement, and how often it was refused */
+  /**
+   * Writes `bytes` more, with retries.
+   * @returns the longest wait for an acknowledgement, and the number of rejections
+   */
   async insist(bytes = 1): Promise<{ readonly ms: number; readonly refusals: number }> {
     const wanted = this.bytes + bytes;
     let [sinceMs, ms] = [performance.now(), 0];
@@ -212,7 +221,7 @@ export class Writer {
     return { ms, refusals };
   }
 
-  /** Until a leader refuses for want of room, and no other takes over. */
+  /** Writes until a leader rejects a batch for lack of disk space, and no other leader takes over. */
   async fill(): Promise<Answer> {
     let answer: Answer = { error: "NONE", message: null };
     let stuck = 0;
@@ -240,7 +249,10 @@ export class Writer {
     return { error: errorName(errorCode), message: errorMessage };
   }
 
-  /** A new group of kafkajs reads the topic, and finds every acknowledged record from `from` on at its offset. */
+  /**
+   * Reads the topic with a new kafkajs group, and checks that every acknowledged record from `from` onward is at its
+   * offset.
+   */
   async expectKept(from = 0): Promise<void> {
     const missing = new Map([...this.acknowledged].filter(([offset]) => offset >= from));
     expect(missing.size).toBeGreaterThan(0);

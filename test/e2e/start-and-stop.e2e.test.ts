@@ -1,4 +1,7 @@
-/** How a node starts with Kafka's own listeners; how it and `kontiki dev` end: asked at any moment of their start, as process 1, by a closed terminal, and when npm is gone. */
+/**
+ * How a node starts with Kafka's default listeners, and how a node and `kontiki dev` stop: on a signal at any point
+ * during startup, as PID 1, when the terminal closes, and when npm exits.
+ */
 import { spawnSync, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -40,7 +43,7 @@ async function nodeEnvironment(data: string): Promise<NodeJS.ProcessEnv> {
   return settingsEnvironment(settings);
 }
 
-test("a listener without a host tells clients the machine's name", async () => {
+test("a listener without a host advertises the machine's host name", async () => {
   const { KAFKA_ADVERTISED_LISTENERS: _, ...environment } = await nodeEnvironment(join(folder, "named"));
   const [port, controllerPort] = (environment["KAFKA_LISTENERS"] ?? "").match(/\d+(?=,|$)/g) ?? [];
   environment["KAFKA_LISTENERS"] = `PLAINTEXT://:${port},CONTROLLER://:${controllerPort}`;
@@ -54,7 +57,7 @@ test("a listener without a host tells clients the machine's name", async () => {
   expect(await ended).toBe(0);
 });
 
-test("a wish to stop that comes twice at once is one", async () => {
+test("two simultaneous stop signals cause one clean shutdown", async () => {
   const data = join(folder, "twice");
   const { child, ended, said } = start(process.execPath, [MAIN, "node"], { env: await nodeEnvironment(data) });
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
@@ -64,7 +67,7 @@ test("a wish to stop that comes twice at once is one", async () => {
   expect(existsSync(join(data, "node-1/.kafka_cleanshutdown"))).toBe(true);
 });
 
-test("a node that may open few files says so, holds many logs all the same, and stops in good order", async () => {
+test("a node with a low open file limit reports it, still holds many logs, and shuts down cleanly", async () => {
   const environment = await nodeEnvironment(join(folder, "few"));
   const { child, ended, said } = start("sh", ["-c", `ulimit -n 80; exec "$0" "$1" node`, process.execPath, MAIN], {
     env: environment,
@@ -92,11 +95,12 @@ const mayBeFirst = process.platform === "linux" && spawnSync("unshare", [...NAME
 if (!mayBeFirst)
   console.warn("SKIPPED: this user may not make a process namespace (unshare --pid): nothing is tried as process 1");
 
-describe.skipIf(!mayBeFirst)("a node that is process 1 ends with 0 when it is stopped", () => {
+describe.skipIf(!mayBeFirst)("a node that runs as PID 1 exits with 0 when it is stopped", () => {
   const catches = (pid: number) =>
     (BigInt(`0x${/^SigCgt:\s*(\w+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? "0"}`) >> 14n) & 1n;
   const moments: readonly (readonly [string, (pid: number, data: string, said: string) => boolean])[] = [
-    ["while Node itself starts", (pid) => catches(pid) === 1n], // before that the kernel drops it, whatever we do
+    // Until a handler is installed, the kernel drops signals to PID 1.
+    ["while Node itself starts", (pid) => catches(pid) === 1n],
     ["before its logs are open", (_, data) => existsSync(join(data, "node-1/quorum"))],
     ["when it is ready", (_, __, said) => said.includes('"event":"node-ready"')],
   ];
@@ -124,7 +128,7 @@ describe.skipIf(!mayBeFirst)("a node that is process 1 ends with 0 when it is st
   });
 });
 
-const linux = process.platform === "linux"; // elsewhere only the name of nohup tells
+const linux = process.platform === "linux"; // On other systems, nohup can be detected only by its name.
 
 describe.runIf(linux)("a closed terminal", () => {
   test.each([
@@ -138,13 +142,14 @@ describe.runIf(linux)("a closed terminal", () => {
     await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
     const pid = Number(/^pid (\d+)$/m.exec(said())?.[1] ?? child.pid);
     process.kill(pid, "SIGHUP");
-    if (staysOn) process.kill(pid, "SIGTERM"); // signals are heard in order: the reason that the node gives tells which one it obeyed
+    // Signals are handled in order, so the logged reason shows which signal stopped the node.
+    if (staysOn) process.kill(pid, "SIGTERM");
     await ended;
     expect(said()).toContain(`"why":"${staysOn ? "SIGTERM" : "SIGHUP"}","msg":"stopping"`);
   });
 });
 
-test.runIf(linux)("a node whose parent rightly goes away stays", async () => {
+test.runIf(linux)("a node started in the background keeps running after its parent exits", async () => {
   const background = `"$0" "$1" node & echo "pid $!"`;
   const { ended, said } = start("sh", ["-c", background, process.execPath, MAIN], {
     env: await nodeEnvironment(join(folder, "daemon")),
@@ -153,7 +158,8 @@ test.runIf(linux)("a node whose parent rightly goes away stays", async () => {
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
   const pid = Number(/^pid (\d+)$/m.exec(said())?.[1]);
   try {
-    await new Promise((resolve) => setTimeout(resolve, 1_500)); // several looks of a process that minds its parents
+    // Long enough for several polls by a process that watches its parent.
+    await new Promise((resolve) => setTimeout(resolve, 1_500));
     expect(said()).not.toContain("stopping");
   } finally {
     process.kill(pid, "SIGTERM");
@@ -161,7 +167,7 @@ test.runIf(linux)("a node whose parent rightly goes away stays", async () => {
   await until(20_000, "it has ended", () => !lives(pid));
 });
 
-describe.runIf(linux)("npm that is ended by its process id alone takes its nodes along", () => {
+describe.runIf(linux)("killing only the npm process also stops its nodes", () => {
   const ways: readonly (readonly [string, ...string[]])[] = [
     ["npm", "start", "--"],
     ["npx", "kontiki", "dev"],

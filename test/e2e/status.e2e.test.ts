@@ -1,4 +1,4 @@
-/** `kontiki status` says "all healthy" where that is so, and nowhere else. */
+/** `kontiki status` reports "all healthy" if and only if the cluster is healthy. */
 import { afterEach, expect, test } from "vitest";
 import { ProcessCluster, until } from "./cluster.js";
 
@@ -18,7 +18,7 @@ async function status(of: ProcessCluster, node: number): Promise<Status> {
   return { code, text: stdout };
 }
 
-test("nodes that have just started, for the first time and again, give no false alarm", async () => {
+test("nodes that have just started or restarted cause no false alarm", async () => {
   cluster = await ProcessCluster.start(3);
   const all = cluster;
   expect(await status(all, 3)).toMatchObject({ code: 0, text: expect.stringContaining("all healthy") as string });
@@ -29,7 +29,7 @@ test("nodes that have just started, for the first time and again, give no false 
   expect(await status(all, 1)).toMatchObject({ code: 0, text: expect.stringContaining("all healthy") as string });
 }, 120_000);
 
-test("a broker that cannot reach ZooKeeper says so, before it has served and afterwards; who controls is one broker", async () => {
+test("brokers agree on the controller, and report an unreachable ZooKeeper before and after startup", async () => {
   cluster = await ProcessCluster.start(2, {}, "zookeeper");
   const all = cluster;
   const controllers = await Promise.all([1, 2, 1, 2].map((node) => status(all, node)));

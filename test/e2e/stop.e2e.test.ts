@@ -1,6 +1,6 @@
 /**
- * Real nodes that are stopped by `kontiki stop`, as Kubernetes does it before its signal and as people do, and by
- * signals alone. test/node/deadlines.slow.test.ts measures how long that takes, in virtual time.
+ * Real nodes are stopped by `kontiki stop`, as Kubernetes runs it before sending its signal and as operators run it,
+ * and by signals alone. test/node/deadlines.slow.test.ts measures the duration in virtual time.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -29,11 +29,11 @@ async function get(id: number, path: string, options: RequestInit = {}): Promise
   }
 }
 
-/** How many partitions of the topic it leads. */
+/** The number of the topic's partitions that the node leads. */
 const led = async (id: number): Promise<number> =>
   (await cluster.command("topics", "describe", "t", "--json")).stdout.split(`"leader": ${id},`).length - 1;
 
-test("a node is prepared and then ends at once; the next one waits until it is back, and goes when its time is over", async () => {
+test("a prepared node exits immediately, and the next waits for it until its own deadline forces a stop", async () => {
   expect(await led(2)).toBeGreaterThan(0);
   await until(10_000, "node 2 could stop", async () => (await get(2, "/can-stop")) === "200 the node can stop");
   const prepared = await cluster.command("stop", "--prepare", "--at", at(2), "--wait", "60s");
@@ -63,7 +63,7 @@ test("a node is prepared and then ends at once; the next one waits until it is b
     await until(60_000, `node ${id} is ready`, async () => (await get(id, "/ready")) === "200 ready");
 });
 
-test("a stop that is broken off is taken back", async () => {
+test("an interrupted stop request is cancelled", async () => {
   await cluster.kill(2);
   const command = cluster.terminal("stop", "--prepare", "--at", at(1), "--wait", "10m");
   let said = "";
@@ -94,7 +94,7 @@ test("a node whose exit is slow is reported as stopped only after it has exited"
   await until(60_000, "node 2 is ready", async () => (await get(2, "/ready")) === "200 ready");
 });
 
-test("only this machine may say so, and nobody who speaks for others", async () => {
+test("stop requests are accepted only from localhost, and not through a proxy", async () => {
   expect(await get(1, "/stop")).toBe("404 not found");
   expect(await get(1, "/stop?end=true", { method: "POST" })).toBe("403 only requests from localhost are allowed");
   expect(
@@ -106,7 +106,7 @@ test("only this machine may say so, and nobody who speaks for others", async () 
   expect(lives(1)).toBe(true);
 });
 
-test("all that are told at once stop in good order", async () => {
+test("nodes that are all stopped at the same time shut down cleanly", async () => {
   const processes = [...cluster.nodes.values()].map((node) => node.process);
   for (const id of [1, 2, 3]) cluster.signal(id, "SIGTERM");
   await until(20_000, "all have ended", () => ![1, 2, 3].some(lives));

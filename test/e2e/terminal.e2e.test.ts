@@ -39,7 +39,7 @@ async function produce(text: string): Promise<string> {
   return run.lines.join("\n");
 }
 
-test("records go in and come out while a leader is killed; status tells it once, by whoever lives", async () => {
+test("produce and consume survive a killed leader, and status reports it once through a surviving node", async () => {
   const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => `k${from + i}:v${from + i}`);
   const reader = start("consume", "orders", "--key-separator", ":");
   try {
@@ -48,11 +48,12 @@ test("records go in and come out while a leader is killed; status tells it once,
     expect((await cluster.command("status")).code).toBe(0);
 
     await cluster.kill(1);
-    expect(await produce(numbers(100, 100).join("\n"))).toBe("100 records acknowledged"); // keys of every partition, those that it led among them
+    // The keys cover every partition, including those that node 1 led.
+    expect(await produce(numbers(100, 100).join("\n"))).toBe("100 records acknowledged");
     await until(30_000, "the reader has the others too", () => reader.lines.length === 200);
     expect([...reader.lines].sort()).toEqual(numbers(0, 200).sort());
 
-    let shown = await cluster.command("status"); // node 1 is the first address that it tries
+    let shown = await cluster.command("status"); // Node 1 is the first address that the command tries.
     await until(20_000, "every partition is without node 1", async () => {
       shown = await cluster.command("status");
       return shown.stdout.includes("6 of 6 partitions");
@@ -68,10 +69,10 @@ test("records go in and come out while a leader is killed; status tells it once,
   } finally {
     reader.child.kill("SIGINT");
   }
-  expect(await reader.end).toBe(0); // Ctrl-C is how one ends it
+  expect(await reader.end).toBe(0); // Ctrl-C is the normal way to stop a consumer.
 });
 
-test("a reader that has enough ends the command in peace", async () => {
+test("the command exits cleanly if its reader closes the pipe", async () => {
   const run = start("consume", "orders");
   let said = "";
   run.child.stderr.on("data", (bytes: Buffer) => (said += bytes.toString()));
@@ -82,7 +83,7 @@ test("a reader that has enough ends the command in peace", async () => {
   expect(said).toBe("");
 });
 
-test("a folder is no input, though Node reads it as an empty one", () => {
+test("a directory is rejected as input, although Node reads it as empty", () => {
   const folder = openSync(cluster.folder, "r");
   const { status, stderr } = spawnSync(
     process.execPath,
@@ -96,8 +97,8 @@ test("a folder is no input, though Node reads it as an empty one", () => {
   ]);
 });
 
-test("once the quorum is lost, status promises nothing that clients cannot do", async () => {
-  await cluster.kill(2); // node 1 is gone already
+test("once the quorum is lost, status does not report unavailable operations as available", async () => {
+  await cluster.kill(2); // Node 1 was killed earlier.
   let shown = await cluster.command("status");
   await until(20_000, "node 3 knows that nobody leads", async () => {
     shown = await cluster.command("status");
@@ -107,12 +108,12 @@ test("once the quorum is lost, status promises nothing that clients cannot do", 
   expect(shown.stdout).toMatch(
     /; 6 of 6 partitions are under-replicated, [1-5] of them cannot be read or written, [1-5] of them cannot be written with acks=all\n/,
   );
-  const checked = await cluster.command("check"); // which nobody has told that node 2 is dead
+  const checked = await cluster.command("check"); // The remaining broker has not been notified that node 2 is dead.
   expect(checked.code).toBe(2);
   expect(checked.stdout).toMatch(/\n1 of 2 brokers is down\nbroker 2: the broker is down: restart it; /);
 });
 
-test("nobody there: one line an address, and code 1", async () => {
+test("with no broker running, status prints one line per address and exits with 1", async () => {
   for (const id of [1, 2, 3]) await cluster.kill(id);
   const { code, stderr } = await cluster.command("status");
   expect(code).toBe(1);

@@ -1,4 +1,7 @@
-/** `kontiki bundle` and `kontiki perf` as people run them: node 1 is a controller alone, node 2 a broker that wants a login. Secrets are planted wherever one could be. */
+/**
+ * `kontiki bundle` and `kontiki perf` as users run them. Node 1 is a dedicated controller, and node 2 is a broker that
+ * requires authentication. Secrets are planted in every possible location.
+ */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -65,7 +68,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("perf logs in, and after Ctrl-C prints what it has and removes its topic", async () => {
+test("perf authenticates, and after Ctrl-C prints its partial results and deletes its topic", async () => {
   const words = "perf end-to-end --rate 200 --size 10 --duration 3m --warm-up 0 --topic probe --json".split(" ");
   const child = cluster.terminal(...words, ...as("admin"));
   let printed = "";
@@ -119,14 +122,14 @@ test("a bundle has every section and every node, and no secret", async () => {
   expect(text).toMatch(/orders: the topic was created/);
 });
 
-test("a user without rights gets a bundle that names the right, and no topic", async () => {
+test("a user without permissions gets a bundle that names the missing permission and lists no topic", async () => {
   const { code, stdout } = await cluster.command("bundle", "--out", "-", ...as("guest"));
   expect(code).toBe(0);
   expect(stdout).toMatch(/== metrics =+\n\nmissing: .*"kontiki acls add --allow guest --cluster --operation describe /);
   expect(stdout).not.toMatch(/orders|billing|PLANTED/);
 });
 
-test("with its only controller killed, the broker's part is there", async () => {
+test("a bundle still has the broker's sections after the only controller is killed", async () => {
   await cluster.kill(1);
   const { code, stdout } = await kontiki("bundle", "--out", "-");
   expect(code).toBe(0);

@@ -1,4 +1,4 @@
-/** Transactions and compacted topics for clients of npm, unchanged. */
+/** Transactions and compacted topics with unmodified npm clients. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { Consumer, Producer as Platformatic, stringDeserializers, stringSerializers } from "@platformatic/kafka";
@@ -35,7 +35,7 @@ interface Got {
   readonly offset: number;
 }
 
-/** What is committed in the only partition, up to a mark that is written now. */
+/** Writes a marker record, and reads the committed records of the only partition up to that marker. */
 async function readCommitted(topic: string): Promise<Got[]> {
   const producer = await connected();
   const mark = `${END} ${Date.now()}`;
@@ -67,7 +67,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
   });
   afterAll(() => cluster.close());
 
-  test("kafkajs: what is committed is seen, what is aborted never, of two topics at once", async () => {
+  test("kafkajs: in transactions over two topics, committed records are visible and aborted ones are not", async () => {
     await makeTopic("one");
     await makeTopic("two");
     const producer = await connected("kafkajs");
@@ -85,7 +85,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
       ]);
   });
 
-  test("@platformatic/kafka: the same, and what is open waits", async () => {
+  test("@platformatic/kafka: only committed records are visible, and an open transaction holds back reads", async () => {
     await makeTopic("platformatic");
     const producer = new Platformatic({
       clientId: "p",
@@ -118,63 +118,67 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     producer.close(true, () => undefined);
   });
 
-  // Brokers do this among themselves: once is enough.
-  test.runIf(coordination === "raft")("a copy job copies each record once over a kill -9 of a leader", async () => {
-    await makeTopic("copy-from");
-    await makeTopic("copy-to");
-    const producer = await connected();
-    const values = Array.from({ length: 2000 }, (_, i) => `record ${i}`);
-    const feed = (some: readonly string[]) =>
-      producer.send({ topic: "copy-from", acks: -1, messages: some.map((value) => ({ value })) });
-    await feed(values.slice(0, 1000));
-    const place = { COPY_BOOTSTRAP: cluster.brokers.join(","), COPY_FROM: "copy-from", COPY_TO: "copy-to" };
-    const env = { ...process.env, ...place, COPY_GROUP: "copy", COPY_ID: "copy" };
-    let copied = 0;
-    let stopped = false;
-    let job: ChildProcess | null = null;
-    const start = () => {
-      if (stopped) return;
-      job = spawn(process.execPath, [join(__dirname, "../harness/foreign/copy/kafkajs.mjs")], {
-        env,
-        stdio: ["ignore", "pipe", "ignore"],
-      });
-      job.stdout?.on("data", (chunk: Buffer) => {
-        for (const [, count] of String(chunk).matchAll(/^copied (\d+)$/gm)) copied += Number(count);
-      });
-      job.on("exit", start); // it ends where it cannot tell what became of a commit
-    };
-    const admin = kafka.admin();
-    await admin.connect();
-    try {
-      start();
-      await until(30_000, "a part is copied", () => copied > 100);
-      const leader = (await admin.fetchTopicMetadata({ topics: ["copy-to"] })).topics[0]?.partitions[0]?.leader ?? 0;
-      await cluster.kill(leader);
-      await feed(values.slice(1000));
-      await until(60_000, "all is copied", async () => {
-        const answer = admin.fetchOffsets({ groupId: "copy", topics: ["copy-from"] });
-        const [group] = await answer.catch((error: unknown) => {
-          if (error instanceof KafkaJSProtocolError && error.retriable) return []; // its new coordinator still loads
-          throw error;
+  // This involves only the brokers, so one coordination mode is enough.
+  test.runIf(coordination === "raft")(
+    "a copy job copies each record exactly once despite a kill -9 of a leader",
+    async () => {
+      await makeTopic("copy-from");
+      await makeTopic("copy-to");
+      const producer = await connected();
+      const values = Array.from({ length: 2000 }, (_, i) => `record ${i}`);
+      const feed = (some: readonly string[]) =>
+        producer.send({ topic: "copy-from", acks: -1, messages: some.map((value) => ({ value })) });
+      await feed(values.slice(0, 1000));
+      const place = { COPY_BOOTSTRAP: cluster.brokers.join(","), COPY_FROM: "copy-from", COPY_TO: "copy-to" };
+      const env = { ...process.env, ...place, COPY_GROUP: "copy", COPY_ID: "copy" };
+      let copied = 0;
+      let stopped = false;
+      let job: ChildProcess | null = null;
+      const start = () => {
+        if (stopped) return;
+        job = spawn(process.execPath, [join(__dirname, "../harness/foreign/copy/kafkajs.mjs")], {
+          env,
+          stdio: ["ignore", "pipe", "ignore"],
         });
-        return group?.partitions[0]?.offset === "2000";
-      });
-      expect((await readCommitted("copy-to")).map(({ value }) => value)).toEqual(
-        values.map((value) => `copy of ${value}`),
-      );
-      cluster.launch(leader);
-      await cluster.ready();
-    } catch (error) {
-      throw new Error(`${String(error)}\n${cluster.tail()}`, { cause: error });
-    } finally {
-      stopped = true;
-      (job as ChildProcess | null)?.kill("SIGKILL");
-      await admin.disconnect();
-      await producer.disconnect();
-    }
-  });
+        job.stdout?.on("data", (chunk: Buffer) => {
+          for (const [, count] of String(chunk).matchAll(/^copied (\d+)$/gm)) copied += Number(count);
+        });
+        job.on("exit", start); // The job exits when the outcome of a commit is unknown, so restart it.
+      };
+      const admin = kafka.admin();
+      await admin.connect();
+      try {
+        start();
+        await until(30_000, "a part is copied", () => copied > 100);
+        const leader = (await admin.fetchTopicMetadata({ topics: ["copy-to"] })).topics[0]?.partitions[0]?.leader ?? 0;
+        await cluster.kill(leader);
+        await feed(values.slice(1000));
+        await until(60_000, "all is copied", async () => {
+          const answer = admin.fetchOffsets({ groupId: "copy", topics: ["copy-from"] });
+          const [group] = await answer.catch((error: unknown) => {
+            // The group's new coordinator is still loading.
+            if (error instanceof KafkaJSProtocolError && error.retriable) return [];
+            throw error;
+          });
+          return group?.partitions[0]?.offset === "2000";
+        });
+        expect((await readCommitted("copy-to")).map(({ value }) => value)).toEqual(
+          values.map((value) => `copy of ${value}`),
+        );
+        cluster.launch(leader);
+        await cluster.ready();
+      } catch (error) {
+        throw new Error(`${String(error)}\n${cluster.tail()}`, { cause: error });
+      } finally {
+        stopped = true;
+        (job as ChildProcess | null)?.kill("SIGKILL");
+        await admin.disconnect();
+        await producer.disconnect();
+      }
+    },
+  );
 
-  test("a compacted topic loses old values and keeps the last of every key at its offset, also when all nodes are killed", async () => {
+  test("a compacted topic keeps only each key's last value, at its offset, even if all nodes are killed", async () => {
     const topic = "compacted";
     await makeTopic(topic, { "cleanup.policy": "compact", "segment.ms": "200", "min.cleanable.dirty.ratio": "0.01" });
     const producer = await connected();

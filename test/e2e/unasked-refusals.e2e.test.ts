@@ -1,4 +1,7 @@
-/** The audit log names what a user has asked for, and nothing that our commands and a node's own checks try by themselves. */
+/**
+ * The audit log records denials of what a user explicitly requested, but not of requests that CLI commands and a node's
+ * own checks make implicitly.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
@@ -71,7 +74,7 @@ test.each([
   expect(refused().slice(before)).toEqual([]);
 });
 
-test("a group whose members read a topic that the user may not see", async () => {
+test("no denial is logged for a group whose members read a topic that the user may not see", async () => {
   const consumer = new Kafka({
     brokers: cluster.brokers,
     sasl: { mechanism: "scram-sha-512", username: "admin", password: "secret" },
@@ -96,7 +99,7 @@ test("a group whose members read a topic that the user may not see", async () =>
 test.each([
   ["produce hidden --file package.json", "write"],
   ["consume hidden --no-follow", "read"],
-])("%s is refused with the rule that would allow it", async (words, operation) => {
+])("%s is rejected with the ACL that would allow it", async (words, operation) => {
   const { code, stderr } = await as("alice", ...words.split(" "));
   expect(code).toBe(1);
   expect(stderr.replace(/:\d+"/, ':PORT"')).toContain(
@@ -104,7 +107,7 @@ test.each([
   );
 });
 
-test("what was asked for is there, alone", async () => {
+test("only the explicitly requested operation is logged as denied", async () => {
   const before = refused().length;
   expect((await as("alice", "topics", "create", "other")).code).toBe(1);
   expect(new Set(refused().slice(before))).toEqual(new Set(["CreateTopics"]));

@@ -1,4 +1,7 @@
-/** Real nodes that wait for others: what they say in the log, over HTTP and to Kafka's clients; and what a node that serves tells of itself. */
+/**
+ * What real nodes report while they wait for other nodes: in the log, over HTTP and to Kafka clients. Also the metrics
+ * that a running node reports about itself.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -73,7 +76,7 @@ async function describe(id: number): Promise<DescribeQuorumResponse> {
   }
 }
 
-/** Over HTTP, in the log and to a Kafka client. */
+/** Checks that the node reports the reason over HTTP, in its log and to a Kafka client. */
 async function tellsOf(id: number, why: string): Promise<void> {
   await until(30_000, `node ${id} says over HTTP: ${why}`, async () => {
     const { status, body } = await get(id, "/ready");
@@ -86,7 +89,7 @@ async function tellsOf(id: number, why: string): Promise<void> {
   });
 }
 
-/** What a command says on both its outputs. */
+/** Runs a command, and returns its standard output and standard error. */
 function command(
   id: number,
   ...words: readonly string[]
@@ -98,7 +101,7 @@ function command(
   });
 }
 
-test("a new cluster names the voter that is missing, and so does one that has lost its majority", async () => {
+test("the missing voter is named both by a new cluster and by a cluster that has lost its majority", async () => {
   launch(1);
   launch(2);
   const third = `waiting for node 3 at 127.0.0.1:${controllerPorts[2]} (connection refused)`;
@@ -125,7 +128,7 @@ test("a new cluster names the voter that is missing, and so does one that has lo
   await until(30_000, "two are enough", async () => (await get(1, "/ready")).status === 200);
 });
 
-test("a node tells of its process and threads under the names that dashboards know", async () => {
+test("a node reports process and thread metrics under the names that dashboards expect", async () => {
   if (!running.has(1)) launch(1);
   await until(30_000, "it can be scraped", async () => (await get(1, "/metrics")).status === 200);
   const { body } = await get(1, "/metrics");

@@ -1,4 +1,7 @@
-/** A node that lost its disk: it follows the quorum as a learner, status says so, its partitions come back, and in the end it votes again. */
+/**
+ * A node that lost its disk follows the quorum as a learner, and status reports that. The node refetches its
+ * partitions, and eventually votes again.
+ */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
@@ -44,7 +47,7 @@ function folderOf(id: number): string {
   return join(cluster.folder, `node-${id}`);
 }
 
-/** Whose disk it is for the quorum, as the node itself wrote it. */
+/** The directory id that identifies this disk to the quorum, as written by the node. */
 function directoryOf(id: number): string {
   return /^directory\.id=(.*)$/m.exec(readFileSync(join(folderOf(id), "quorum", "meta.properties"), "utf8"))?.[1] ?? "";
 }
@@ -60,7 +63,10 @@ async function partitions() {
   }
 }
 
-/** kafkajs gives up at once when the broker that metadata names as controller refuses its dial, as a dead one does until it is fenced. */
+/**
+ * Kills the node and waits until it is fenced. Until then, metadata may name it as the controller, and kafkajs fails
+ * immediately if the connection to the controller is refused.
+ */
 async function killed(id: number): Promise<void> {
   await cluster.kill(id);
   await until(
@@ -93,7 +99,7 @@ async function readAll(count: number): Promise<string[]> {
   return values;
 }
 
-test("a node whose disk was wiped follows as a learner, refetches its partitions, and votes again by itself", async () => {
+test("a node with a wiped disk follows as a learner, refetches its partitions, and regains its vote", async () => {
   try {
     const admin = kafka.admin();
     await admin.connect();
@@ -106,7 +112,7 @@ test("a node whose disk was wiped follows as a learner, refetches its partitions
 
     await killed(WIPED);
     rmSync(folderOf(WIPED), { recursive: true });
-    await send(40, 40); // the cluster goes on without it
+    await send(40, 40); // The cluster keeps accepting writes without the node.
     cluster.launch(WIPED);
     await cluster.ready();
     const now = directoryOf(WIPED);
@@ -145,7 +151,8 @@ test("a node whose disk was wiped follows as a learner, refetches its partitions
     expect(whole.quorum?.members.find((one) => one.id === WIPED)?.directory).toBe(now);
     expect(whole.notes).toEqual([]);
 
-    // Its vote and its copies count now: without another node there is still a quorum and min.insync.replicas.
+    // The node's vote and replicas count again: with another node down, the quorum and min.insync.replicas are still
+    // satisfied.
     const other = whole.quorum?.leader === 1 ? 1 : 2;
     await killed(other);
     await send(120, 40);

@@ -1,4 +1,7 @@
-/** Clients that come in the wrong way: the node's log names the way that is right, and whoever follows it gets in. */
+/**
+ * Clients connect with the wrong protocol or to the wrong port. The node's log gives the correct settings, and a client
+ * that uses them can connect.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -67,7 +70,10 @@ async function connect(port: number, protocol: string, mechanism = "SCRAM-SHA-51
 
 const lines = () => cluster.nodes.get(1)?.lines ?? [];
 
-/** The newest line with all of these in it: who comes again is not told again. */
+/**
+ * Returns the newest log line that contains all the strings. It may be an old line, because repeated attempts are not
+ * logged again.
+ */
 async function logged(...wanted: readonly string[]): Promise<string> {
   const find = () => lines().findLast((line) => wanted.every((one) => line.includes(one)));
   await until(5_000, `a line with ${wanted.join(", ")}`, () => find() !== undefined);
@@ -78,17 +84,21 @@ const WRONG = SECURITY_PROTOCOLS.flatMap((listener) =>
   SECURITY_PROTOCOLS.filter((one) => one !== listener).map((client) => [client, listener] as const),
 );
 
-test.each(WRONG)("a client with %s at a listener that is %s", async (client, listener) => {
-  const port = ports.get(listener) ?? 0;
-  const wrong = await connect(port, client).catch(() => null);
-  if (wrong !== null) await listTopics(wrong, { internal: false }).catch(() => wrong.close()); // a request, not the greeting, tells a client that a login is wanted
-  const said = await logged(`"listener":"${listener}"`, "security.protocol=");
-  const [, protocol = "", mechanism] = /security\.protocol=(\w+)(?: and sasl\.mechanism=([\w-]+))?/.exec(said) ?? [];
-  expect(protocol).toBe(listener);
-  const right = await connect(port, protocol, mechanism);
-  await listTopics(right, { internal: false });
-  right.close();
-});
+test.each(WRONG)(
+  "a %s client at a %s listener causes a log line with the correct protocol",
+  async (client, listener) => {
+    const port = ports.get(listener) ?? 0;
+    const wrong = await connect(port, client).catch(() => null);
+    // A client learns that authentication is required only from a request after the initial handshake.
+    if (wrong !== null) await listTopics(wrong, { internal: false }).catch(() => wrong.close());
+    const said = await logged(`"listener":"${listener}"`, "security.protocol=");
+    const [, protocol = "", mechanism] = /security\.protocol=(\w+)(?: and sasl\.mechanism=([\w-]+))?/.exec(said) ?? [];
+    expect(protocol).toBe(listener);
+    const right = await connect(port, protocol, mechanism);
+    await listTopics(right, { internal: false });
+    right.close();
+  },
+);
 
 test.each([
   ["PLAINTEXT", "a Kafka client request", "controller port", () => controllerPort],
@@ -103,13 +113,17 @@ test.each([
     const right = await connect(Number(told), protocol);
     await listTopics(right, { internal: false });
     right.close();
-    expect(lines().filter((line) => [what, sent].every((one) => line.includes(one)))).toHaveLength(1); // it has come more than once
+    // The client tried more than once, but only one line is logged.
+    expect(lines().filter((line) => [what, sent].every((one) => line.includes(one)))).toHaveLength(1);
   },
 );
 
-test.each(["PLAINTEXT", "SASL_PLAINTEXT", "SSL"] as const)("HTTP at a listener that is %s", async (listener) => {
-  await expect(fetch(`http://${HOST}:${ports.get(listener)}/metrics`)).rejects.toThrow();
-  const said = await logged(`"listener":"${listener}"`, "kontiki.http.listener");
-  const told = /are at (\S+) \(kontiki/.exec(said)?.[1] ?? "";
-  expect((await fetch(`http://${told}/ready`)).status).toBe(200);
-});
+test.each(["PLAINTEXT", "SASL_PLAINTEXT", "SSL"] as const)(
+  "an HTTP request to a %s listener causes a log line with the address of the HTTP listener",
+  async (listener) => {
+    await expect(fetch(`http://${HOST}:${ports.get(listener)}/metrics`)).rejects.toThrow();
+    const said = await logged(`"listener":"${listener}"`, "kontiki.http.listener");
+    const told = /are at (\S+) \(kontiki/.exec(said)?.[1] ?? "";
+    expect((await fetch(`http://${told}/ready`)).status).toBe(200);
+  },
+);

@@ -1,4 +1,7 @@
-/** A broker whose ZooKeeper is away, or has another cluster: it waits, says so where people look, and can be stopped. */
+/**
+ * If ZooKeeper is unreachable or holds another cluster, a broker waits, reports why in its log and over HTTP, and can
+ * still be stopped.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -23,7 +26,7 @@ async function ready(): Promise<string> {
   }
 }
 
-/** Over HTTP, and in its log. */
+/** Waits until the broker reports the message over HTTP and in its log. */
 async function says(what: RegExp): Promise<void> {
   await until(20_000, `it says over HTTP: ${what.source}`, async () => what.test(await ready()));
   const lines = () => cluster.nodes.get(1)?.lines ?? [];
@@ -32,7 +35,7 @@ async function says(what: RegExp): Promise<void> {
 
 const AWAY = /ZooKeeper.* 127\.0\.0\.1:\d+ \(connection refused\)/;
 
-test("it waits for the ensemble, whose path it has made, and serves once that is there", async () => {
+test("a restarted broker waits for the ensemble, and serves once the ensemble is reachable", async () => {
   expect(await ready()).toBe("200 ready");
   await cluster.stop(1);
   await cluster.killZooKeeper();
@@ -43,14 +46,14 @@ test("it waits for the ensemble, whose path it has made, and serves once that is
   await until(20_000, "it is ready", async () => (await ready()) === "200 ready");
 });
 
-test("it is stopped in good time while ZooKeeper is away", async () => {
+test("a broker stops within its deadline while ZooKeeper is unreachable", async () => {
   await cluster.killZooKeeper();
   const node = cluster.nodes.get(1)?.process;
   await cluster.stop(1);
-  expect(node?.exitCode).toBe(0); // a stop that overruns the node's own deadline ends with 1
+  expect(node?.exitCode).toBe(0); // A shutdown that exceeds the node's own deadline exits with 1.
 });
 
-test("an ensemble without its cluster is not taken for its own", async () => {
+test("a broker does not join an ensemble that does not hold its cluster", async () => {
   rmSync(join(cluster.folder, "zookeeper"), { recursive: true });
   cluster.launchZooKeeper();
   cluster.launch(1);

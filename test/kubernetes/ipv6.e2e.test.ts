@@ -1,4 +1,7 @@
-/** Three nodes where there is no IPv4, as in a cluster of that kind: by addresses alone, by names that have no other, and while no name server answers. */
+/**
+ * Three nodes in an IPv6-only network: configured by address, by names that resolve only to IPv6, and while no name
+ * server responds.
+ */
 import type { ChildProcess } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +34,7 @@ function launch(on: Machines, id: number, hostOf: (name: string) => string, clie
     "process.roles": "broker,controller",
     "controller.listener.names": "CONTROLLER",
     "controller.quorum.voters": NAMES.map((one, i) => `${i}@${at(9093, hostOf(one))}`).join(","),
-    listeners: "PLAINTEXT://:9092,REPLICATION://:9091,CONTROLLER://:9093", // as the chart has them
+    listeners: "PLAINTEXT://:9092,REPLICATION://:9091,CONTROLLER://:9093", // The same listeners as in the chart.
     "advertised.listeners": `PLAINTEXT://${at(9092, clientsAt(name))},REPLICATION://${at(9091)}`,
     "inter.broker.listener.name": "REPLICATION",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,REPLICATION:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -70,7 +73,7 @@ const HOSTS: readonly (readonly [what: string, hosts: (on: Machines) => (name: s
 ];
 
 test.runIf(why === null).each(HOSTS)(
-  "without IPv4 a cluster founds itself, is written and read, and is reached by its %s",
+  "an IPv6-only cluster bootstraps, serves writes and reads, and is reached by its %s",
   async (_, hosts) => {
     if (!existsSync(MAIN)) throw new Error("there is no build: npm run build");
     const on = (machines = await Machines.start(NAMES));
@@ -108,7 +111,7 @@ test.runIf(why === null).each(HOSTS)(
 );
 
 test.runIf(why === null)(
-  "while no name resolves, open connections carry on, and who comes back finds the others once names do",
+  "open connections survive a DNS outage, and a restarted node finds its peers once DNS is back",
   async () => {
     const on = (machines = await Machines.start(NAMES));
     const nodes = NAMES.map((_, id) => launch(on, id, (name) => name));
@@ -128,7 +131,8 @@ test.runIf(why === null)(
       readonly quorum: { readonly leader: number };
     };
     const leader = partitions[0]?.leader ?? 0;
-    const victim = [0, 1, 2].find((id) => id !== leader && id !== quorum.leader) ?? 0; // nobody has to find a new leader without names
+    // Pick a node that leads nothing, so that no new leader has to be found without DNS.
+    const victim = [0, 1, 2].find((id) => id !== leader && id !== quorum.leader) ?? 0;
     const [producer, consumer] = [
       on.launch(null, words(leader, "produce", "t")),
       on.launch(null, words(leader, "consume", "t")),
@@ -156,11 +160,11 @@ test.runIf(why === null)(
   180_000,
 );
 
-/** Takes questions, and never answers. */
+/** A DNS server that receives queries and never responds. */
 const SILENT_SERVER = `require("node:dgram").createSocket("udp6").bind(53, "fd91::ff", () => console.log("silent"));`;
 
 test.runIf(why === null)(
-  "a node that is lost while a name server is silent costs seconds, though those that are left have to find a new leader",
+  "with an unresponsive name server, losing a node costs only seconds, even with a leader election",
   async () => {
     const on = (machines = await Machines.start(NAMES));
     const addresses = (name: string) => on.addressOf(name);
@@ -181,7 +185,8 @@ test.runIf(why === null)(
     await on.must("ip", "link", "set", `to-${partitions[0]?.leader}`, "down");
     const beganMs = Date.now();
     expect(await kontiki("after\n", "produce", "t")).toMatchObject({ code: 0 });
-    expect(Date.now() - beganMs).toBeLessThan(15_000); // a new leader takes some seconds, a question that hangs ten and more
+    // An election takes a few seconds, whereas a hanging DNS query takes ten or more.
+    expect(Date.now() - beganMs).toBeLessThan(15_000);
   },
   180_000,
 );

@@ -1,6 +1,7 @@
 /**
- * Small machines for a test that needs a network of its own: one network namespace each, joined by a bridge, in namespaces (network, mounts, processes) that the kernel takes away with
- * their first process, which ends when the test's process does. Nothing else on this computer sees them. Takes root.
+ * Lightweight machines for tests that need their own network: one network namespace each, joined by a bridge. They live
+ * in network, mount and PID namespaces that the kernel removes when the test process exits, and are invisible to the
+ * rest of the host. Requires root.
  *
  *     tests ── bridge fd91::ff ──┬── a, fd91::1
  *                                ├── b, fd91::2 …
@@ -13,7 +14,7 @@ import { within } from "../harness/chaos/commands.js";
 
 const SPACES = ["--net", "--mount", "--propagation", "private", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
-/** Why this computer cannot have them; null: it can. */
+/** Returns why this host cannot create the machines, or null if it can. */
 export function lacksMachines(): string | null {
   if (process.getuid?.() !== 0) return "network namespaces take root";
   const { status, stderr, error } = spawnSync("unshare", [...SPACES, "ip", "link", "add", "try", "type", "bridge"], {
@@ -22,7 +23,10 @@ export function lacksMachines(): string | null {
   return status === 0 ? null : `there are no network namespaces here: ${error?.message ?? stderr.trim()}`;
 }
 
-/** Not before it is `cat`: until then its mounts may still be shared with this computer, and a mount inside would be one outside, too. */
+/**
+ * Returns the pid of the first process in the namespaces, but only once it has executed `cat`. Before that, its mounts
+ * may still be shared with the host, so a mount inside would also appear outside.
+ */
 function firstInside({ pid }: ChildProcess): string | null {
   const child = /^\d+/.exec(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"))?.[0];
   return child !== undefined && readFileSync(`/proc/${child}/comm`, "utf8") === "cat\n" ? child : null;
@@ -46,15 +50,17 @@ export class Machines {
     this.#inside = ["nsenter", "--target", pid, "--net", "--mount", "--pid"];
   }
 
-  /** @param names of the machines; each knows the others by them, and by nothing else */
+  /** @param names the host names of the machines, which are the only names that they can resolve */
   static async start(names: readonly string[]): Promise<Machines> {
-    const keeper = spawn("unshare", [...SPACES, "cat"], { stdio: ["pipe", "ignore", "inherit"] }); // ends with its input, which is ours
+    // `cat` exits when this process closes its standard input.
+    const keeper = spawn("unshare", [...SPACES, "cat"], { stdio: ["pipe", "ignore", "inherit"] });
     const first = await within(10_000, () => firstInside(keeper), 10);
     if (first === null) throw new Error("the namespaces have no first process");
     const machines = new Machines(keeper, first);
     const ip = (text: string) => machines.must("ip", ...text.split(" "));
     await machines.must("mkdir", "-p", "/run/netns");
-    await machines.must("mount", "-t", "tmpfs", "tmpfs", "/run/netns"); // the names are of this test alone
+    // A private tmpfs keeps the namespace names local to this test.
+    await machines.must("mount", "-t", "tmpfs", "tmpfs", "/run/netns");
     await ip("link set lo up");
     await ip("link add hub type bridge");
     await ip("addr add fd91::ff/64 dev hub nodad");
@@ -69,7 +75,7 @@ export class Machines {
       await ip(`-n ${name} link set lo up`);
     }
     await machines.know(names);
-    await machines.file("/etc/resolv.conf", "nameserver ::1\n"); // nobody is asked
+    await machines.file("/etc/resolv.conf", "nameserver ::1\n"); // No external name server is queried.
     return machines;
   }
 
@@ -77,7 +83,7 @@ export class Machines {
     return this.#addresses.get(name) ?? "";
   }
 
-  /** From now on these names are known, and no others. */
+  /** From now on, only these names resolve. */
   know(names: readonly string[]): Promise<void> {
     return this.file(
       "/etc/hosts",
@@ -87,14 +93,14 @@ export class Machines {
     );
   }
 
-  /** What the machines see at a path; this computer keeps its own. */
+  /** Replaces the file that the machines see at this path. The host's file is unchanged. */
   async file(path: string, text: string): Promise<void> {
     const own = join(this.folder, path.replaceAll("/", "-"));
     writeFileSync(own, text);
     await this.must("mount", "--bind", own, path);
   }
 
-  /** @param machine null: on the bridge, where clients are */
+  /** @param machine null to run on the bridge, where the clients are */
   before(machine: string | null): readonly [string, ...string[]] {
     return [
       "nsenter",

@@ -1,6 +1,7 @@
 /**
- * The chart's NetworkPolicy with real packets, for a cluster that accepts such objects need not enforce them. What Helm renders is turned into packet filter rules on a machine that stands for
- * one node, and others, each with the labels of its pod, try every port that the node listens on.
+ * Tests the chart's NetworkPolicy with real packets, because a cluster that accepts such objects does not necessarily
+ * enforce them. The policy that Helm renders is translated into packet filter rules on a machine that represents one
+ * node. Other machines, each with the labels of a pod, try every port that the node listens on.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -37,7 +38,7 @@ interface Pod {
   readonly space: string;
 }
 
-/** In JavaScript, for it is also run by itself. */
+/** The module is written in JavaScript, because it also runs standalone. */
 interface Tools {
   readonly helm: (major: string, ...words: readonly string[]) => Promise<string>;
   readonly fromCache: NodeJS.Require;
@@ -68,7 +69,7 @@ const fits = ({ matchLabels = {}, ...more }: Selector, labels: Labels): boolean 
   return Object.entries(matchLabels).every(([name, value]) => labels[name] === value);
 };
 
-/** A peer without a namespaceSelector is one of the policy's own namespace. */
+/** A peer without a namespaceSelector matches only pods in the policy's own namespace. */
 function admits({ podSelector = {}, namespaceSelector, ...more }: Peer, pod: Pod): boolean {
   if (Object.keys(more).length > 0) throw new Error(`this test does not know peers with ${Object.keys(more).join()}`);
   return (
@@ -79,7 +80,10 @@ function admits({ podSelector = {}, namespaceSelector, ...more }: Peer, pod: Pod
   );
 }
 
-/** What a network that enforces it would let in to a pod that it selects: replies, and what one of its rules admits. */
+/**
+ * The traffic that an enforcing network allows into a selected pod: replies, and whatever one of the policy's rules
+ * admits.
+ */
 function packetFilter(rules: readonly Rule[], pods: ReadonlyMap<Role, Pod>, on: Machines): string {
   const accepted = rules.map(({ from, ports }) => {
     const sources = ROLES.filter(
@@ -98,7 +102,7 @@ function packetFilter(rules: readonly Rule[], pods: ReadonlyMap<Role, Pod>, on: 
   }`;
 }
 
-/** Ends with its input: a signal would reach only who has brought it into the namespace. */
+/** Exits when its standard input closes, because a signal would reach only the wrapper that entered the namespace. */
 const LISTEN = `
 const listen = (port) => new Promise((resolve) => require("net").createServer((socket) => socket.end()).listen(Number(port), "::", resolve));
 Promise.all(process.argv.slice(1).map(listen)).then(() => console.log("listening"));
@@ -111,7 +115,7 @@ const dial = (port) => new Promise((resolve) => {
 });
 Promise.all(ports.map(dial)).then((open) => { console.log(open.filter((port) => port !== null).join(" ")); process.exit(); });`;
 
-/** @returns the ports that each of them reaches */
+/** @returns the ports that each role can reach */
 async function reached(values: readonly string[]): Promise<{ readonly [role: string]: string }> {
   const on = machines as Machines;
   const { parseAllDocuments } = (await import(pathToFileURL(tools.fromCache.resolve("yaml")).href)) as {
@@ -128,7 +132,8 @@ async function reached(values: readonly string[]): Promise<{ readonly [role: str
     ["other-node", { labels, space: SPACE }],
     ["test", { labels: named("Pod", "-test").metadata.labels, space: SPACE }],
     ["client", { labels: { app: "orders" }, space: SPACE }],
-    ["stranger", { labels, space: "elsewhere" }], // as a second release in another namespace has them
+    // The same labels, as a second release in another namespace would have.
+    ["stranger", { labels, space: "elsewhere" }],
     ["prometheus", { labels: { app: "prometheus" }, space: "monitoring" }],
   ]);
   const policy = named("NetworkPolicy").spec;
@@ -168,7 +173,7 @@ async function reached(values: readonly string[]): Promise<{ readonly [role: str
   }
 }
 
-test("the quorum and replication are open to own pods alone; clients and scrapers come from everywhere, unless values say where from", async ({
+test("only the release's pods reach quorum and replication, and by default anyone reaches other ports", async ({
   skip,
 }) => {
   if (why !== null) return skip(why);
@@ -181,7 +186,7 @@ test("the quorum and replication are open to own pods alone; clients and scraper
   });
 });
 
-test("values name clients and scrapers, and the others are shut out", async ({ skip }) => {
+test("if the values name clients and scrapers, all other pods are blocked", async ({ skip }) => {
   if (why !== null) return skip(why);
   const values = {
     clientsFrom: [{ podSelector: { matchLabels: { app: "orders" } } }],

@@ -1,4 +1,7 @@
-/** A name server that takes questions and gives no answer, on a machine of the test's own: its look-ups hang in the system for seconds, and syncs must not wait for them. */
+/**
+ * An unresponsive name server, on an isolated test machine. DNS lookups hang in the system resolver for seconds, and
+ * syncs must not wait for them.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { buildHost, type Built } from "../platform/host/built.js";
 import { lacksMachines, Machines } from "./machines.js";
@@ -6,7 +9,10 @@ import { lacksMachines, Machines } from "./machines.js";
 const why = lacksMachines();
 if (why !== null) console.warn(`a silent name server is not tried: ${why}`);
 
-/** Re-dials seven nodes by name for a while in two threads, as a broker and a controller do, holds as many data syncs as may run at once, and meanwhile syncs the quorum's log. */
+/**
+ * Repeatedly connects to seven nodes by name from two threads, as a broker and a controller do. Meanwhile it holds the
+ * maximum number of concurrent data syncs, and syncs the quorum's log.
+ */
 const SCRIPT = `
 require("./host/process/launch.js");
 const { Worker, isMainThread, workerData } = require("node:worker_threads");
@@ -56,7 +62,7 @@ beforeAll(() => void (built = buildHost()));
 afterAll(() => built.remove());
 
 test.runIf(why === null)(
-  "while a name server is silent, syncs go on, and names of the hosts file are found",
+  "while a name server is unresponsive, syncs continue, and names in the hosts file resolve",
   async () => {
     const machines = await Machines.start(["here"]);
     try {
@@ -77,7 +83,7 @@ test.runIf(why === null)(
   },
 );
 
-/** Says that no name exists, and notes what it was asked for. */
+/** A DNS server that responds that no name exists, and records the queries. */
 const ASKED = `
 require("./host/process/launch.js");
 const dgram = require("node:dgram");
@@ -107,7 +113,7 @@ server.bind(53, "::1", async () => {
 `;
 
 test.runIf(why === null)(
-  "in a pod the name of a Service is asked for with one question, and a short one is searched for",
+  "in a pod, a full Service name takes one DNS query, and a short name uses the search list",
   async () => {
     const machines = await Machines.start(["here"]);
     try {

@@ -1,4 +1,4 @@
-/** The authorizer's settings, which take effect or stop the start. */
+/** The authorizer's settings either take effect or prevent startup. */
 import { expect, test } from "vitest";
 import { accessConfig } from "../../src/node/security/authorizer-settings.js";
 import { readSettings } from "../../src/node/settings.js";
@@ -12,7 +12,7 @@ test("without an authorizer everything is allowed", () => {
   expect(read({ "super.users": "User:a", "allow.everyone.if.no.acl.found": "true" })).toBeNull();
 });
 
-test("both of Kafka's authorizers stand for the same rules", () => {
+test("both of Kafka's authorizer classes select the same rules", () => {
   const users = { "super.users": "User:admin;User:CN=a,O=b" };
   const superUsers = new Set(["User:admin", "User:CN=a,O=b"]);
   expect(read({ "authorizer.class.name": STANDARD, ...users })).toEqual({ superUsers, allowsUnruled: false });
@@ -27,4 +27,6 @@ test.each([
   [{ "authorizer.class.name": "com.example.Ranger" }, "authorizer.class.name: com.example.Ranger is a Java class"],
   [{ "authorizer.class.name": STANDARD, "super.users": "User:a,admin;b" }, "super.users: b is not a principal"],
   [{ "allow.everyone.if.no.acl.found": "false" }, "has no effect without an authorizer"],
-])("what cannot take effect stops the start: %j", (given, message) => expect(() => read(given)).toThrow(message));
+])("a setting that cannot take effect prevents startup: %j", (given, message) =>
+  expect(() => read(given)).toThrow(message),
+);

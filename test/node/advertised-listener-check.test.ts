@@ -1,4 +1,7 @@
-/** A node tries the addresses that it tells its clients: who answers there, when somebody is told, and what. */
+/**
+ * A node probes its own advertised addresses. Tests which responses cause a warning, when it is logged, and what it
+ * says.
+ */
 import { expect, test } from "vitest";
 import { checkSelf, whatIsWrong } from "../../src/node/advertised-listener-check.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
@@ -18,7 +21,7 @@ interface Line {
   readonly fields: LogFields;
 }
 
-/** Answers as broker `id` of a cluster does; "controller" speaks of no Metadata, "mute" hangs up. */
+/** Responds as broker `id` of a cluster. "controller" does not support Metadata, and "mute" closes the connection. */
 async function serve(
   world: World,
   port: number,
@@ -58,7 +61,10 @@ async function serve(
   });
 }
 
-/** @param prepare may change the network as time goes on. @returns what the node said within so many virtual seconds */
+/**
+ * @param prepare may change the network over time.
+ * @returns what the node logged within the given number of virtual seconds
+ */
 async function said(
   host: string,
   seconds: number,
@@ -102,7 +108,7 @@ async function said(
   return lines;
 }
 
-test("a node that reaches itself says nothing", async () => {
+test("a node that reaches itself logs nothing", async () => {
   expect(await said("n1", 900, (here) => serve(here, 9094, { id: 1, clusterId: "c" }))).toEqual([]);
 });
 
@@ -114,7 +120,7 @@ test("a node in a container does not warn about a port that is published on loca
   expect(await levels("n1", true)).toEqual(["warn"]);
 });
 
-test("nobody is told while names and load balancers come, one warning follows, and a line when it is fine after all", async () => {
+test("an unreachable address gets a grace period, then one warning, and a log line once it is reachable", async () => {
   expect(
     await said(
       "n1",
@@ -161,7 +167,7 @@ const OTHERS: readonly (readonly [
   ["a name that nobody knows", "nowhere", null, /^the host name does not resolve on this node/],
 ];
 
-test.each(OTHERS)("it names what answers in its place: %s", async (_, host, who, told) => {
+test.each(OTHERS)("the warning names what responds instead of the node: %s", async (_, host, who, told) => {
   const lines = await said(
     host,
     100,
@@ -171,7 +177,7 @@ test.each(OTHERS)("it names what answers in its place: %s", async (_, host, who,
   expect(lines).toMatchObject([{ level: "warn", fields: { detail: expect.stringMatching(told) } }]);
 });
 
-test("on loopback there is no router to blame", () => {
+test("the warning for a loopback address does not suggest hairpin NAT", () => {
   expect(
     whatIsWrong({ kind: "unreachable", code: "refused" }, { name: "A", host: "127.0.0.1", port: 1 }),
   ).not.toContain("hairpin");

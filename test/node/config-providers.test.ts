@@ -1,4 +1,4 @@
-/** Values from files and the environment, as Kafka's config providers find them. */
+/** Values from files and the environment, resolved as Kafka's config providers resolve them. */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ const save = (name: string, content: string | Buffer): string => {
   writeFileSync(file, content);
   return file;
 };
-/** What a setting that holds `reference` reads as. */
+/** The resolved value of a setting that contains `reference`. */
 const found = (reference: string, environment: Readonly<Record<string, string>> = {}, more = ""): string | null =>
   loadSettings(
     save("node.properties", `${NODE}${PROVIDERS}${more}broker.rack=${reference}\n`),
@@ -38,7 +38,7 @@ const refusal = (run: () => unknown): string => {
 };
 
 describe("a value is found", () => {
-  test("in a file with names, in a file of its own, in the environment, and between other text", () => {
+  test("in a properties file, in a file of its own, in the environment, and embedded in other text", () => {
     const names = save("names.properties", "# ours\nkeystore = s3cret\nother=x\n");
     save("alone", "s3cret");
     expect(found(`\${file:${names}:keystore}`)).toBe("s3cret");
@@ -52,12 +52,12 @@ describe("a value is found", () => {
     ["the line end of Windows", Buffer.from("größe\r\n")],
     ["a byte order mark", Buffer.from("\ufeffgröße")],
     ["UTF-16", Buffer.from("\ufeffgröße\r\n", "utf16le")],
-  ])("whatever the file was saved with: %s", (_, bytes) => {
+  ])("regardless of encoding and line ending: %s", (_, bytes) => {
     save("saved", bytes);
     expect(found(`"\${dir:${folder}:saved}"`)).toBe('"größe"');
   });
 
-  test.skipIf(process.platform === "win32")("as a mounted Secret has it, behind two links", () => {
+  test.skipIf(process.platform === "win32")("behind two symbolic links, as in a mounted Secret", () => {
     mkdirSync(join(folder, "..2026"));
     save("..2026/password", "s3cret");
     symlinkSync("..2026", join(folder, "..data"));
@@ -65,7 +65,7 @@ describe("a value is found", () => {
     expect(found(`\${dir:${folder}:password}`)).toBe("s3cret");
   });
 
-  test("once: what it holds is not searched for more, and a sign that replacing text knows is none", () => {
+  test("once: references and replacement patterns inside the value stay literal", () => {
     save("dollars", "${env:HOME} $& $1 {id}");
     expect(
       loadClientSettings(save("client.properties", `${PROVIDERS}ssl.key.password=\${dir:${folder}:dollars}\n`), {
@@ -74,7 +74,7 @@ describe("a value is found", () => {
     ).toBe("${env:HOME} $& $1 {id}");
   });
 
-  test("where the environment names the providers", () => {
+  test("if the providers are configured in the environment", () => {
     const environment = {
       KAFKA_CONFIG_PROVIDERS: "env",
       KAFKA_CONFIG_PROVIDERS_ENV_CLASS: `${PACKAGE}.EnvVarConfigProvider`,
@@ -86,7 +86,7 @@ describe("a value is found", () => {
   });
 });
 
-describe("a start is refused", () => {
+describe("startup fails", () => {
   test.each([
     ["${file:FOLDER/none:key}", "file FOLDER/none does not exist"],
     ["${file:FOLDER/names.properties:kee}", "the file has no key kee"],
@@ -105,7 +105,7 @@ describe("a start is refused", () => {
     expect(said).not.toContain("s3cret");
   });
 
-  test("outside the paths and names that are allowed", () => {
+  test("for a path or name outside the allowed list", () => {
     mkdirSync(join(folder, "in"), { recursive: true });
     save("in/one", "1");
     save("out", "s3cret");
@@ -118,15 +118,15 @@ describe("a start is refused", () => {
     expect(refusal(() => found("${env:A_RACK_}", { A_RACK_: "s3cret" }, names))).toContain("does not allow");
   });
 
-  test("by a limit that is misspelt, and a class that is not there", () => {
+  test("for a misspelt provider parameter, and for an unknown provider class", () => {
     const said = refusal(() => found("${env:HOME}", { HOME: "x" }, "config.providers.env.param.allowed=RACK\n"));
     expect(said).toContain("config.providers.env.param.allowed: no such parameter");
     const other = "config.providers.env.class=com.example.Vault\n";
     expect(refusal(() => found("${env:HOME}", { HOME: "x" }, other))).toContain("com.example.Vault: must be");
-    expect(found("b", {}, other)).toBe("b"); // nobody asks it
+    expect(found("b", {}, other)).toBe("b"); // The unknown provider is never used here.
   });
 
-  test("with a value that is none, which no message shows", () => {
+  test("for an invalid value, which no message reveals", () => {
     save("alone", "s3cret");
     const file = save("node.properties", `${NODE}${PROVIDERS}log.retention.hours=\${dir:${folder}:alone}\n`);
     const said = refusal(() => loadSettings(file, {}));
@@ -135,7 +135,7 @@ describe("a start is refused", () => {
   });
 });
 
-test("a setting that is ignored is not looked up, and one without a provider stays as it is", () => {
+test("an ignored setting is not resolved, and a value without a provider is unchanged", () => {
   const { settings, warnings } = loadSettings(
     save("node.properties", `${NODE}my.own=\${vault:a:b}\nbroker.rack=$1 \${x} {a:b}\n`),
     {},
@@ -144,7 +144,7 @@ test("a setting that is ignored is not looked up, and one without a provider sta
   expect(warnings).toEqual([expect.stringContaining("my.own: unknown setting, ignored")]);
 });
 
-test("a client's file: all that is missing, a line each", () => {
+test("every unresolved reference in a client file is reported on its own line", () => {
   const file = save("client.properties", `${PROVIDERS}a=\${env:A}\nb=\${env:B}\nc=\${env:C}\n`);
   expect(refusal(() => loadClientSettings(file, { B: "s3cret" }))).toBe(
     `a: \${env:A}: the variable A is not set (${file})\nc: \${env:C}: the variable C is not set (${file})`,

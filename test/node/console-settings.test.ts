@@ -1,4 +1,4 @@
-/** The console's settings as people type them, and those with which a node does not start. */
+/** Console settings as users write them, and the settings that prevent a node from starting. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ writeFileSync(join(folder, "own.pem"), own.key + own.chain);
 
 type Given = { readonly [name: string]: string };
 
-/** @param protocols of the listeners INNER, which is for brokers, and OUTER */
+/** @param protocols the security protocols of the listeners INNER (inter-broker) and OUTER */
 function read(listener: string, protocols = "PLAINTEXT PLAINTEXT", more: Given = {}) {
   const [inner, outer] = protocols.split(" ");
   const given = {
@@ -45,7 +45,7 @@ const MUTUAL = { "listener.name.outer.ssl.client.auth": "required" };
 const LOCAL = { listeners: "INNER://localhost:9091,OUTER://localhost:9092,CONTROLLER://localhost:9093" };
 const through = (name: string) => ({ "kontiki.console.login.listener": name });
 
-test("it is off unless asked for, and on a node that is no broker", () => {
+test("the console is disabled by default, and on a node that is not a broker", () => {
   expect(read("")).toBeNull();
   expect(read("8080", undefined, { "process.roles": "controller" })).toBeNull();
 });
@@ -63,12 +63,12 @@ test.each<[string, string, Given, string]>([
   [":8443", "SASL_SSL SASL_SSL", MUTUAL, "https  8443 INNER"],
   [":8443", "PLAINTEXT SASL_PLAINTEXT", OWN, "https  8443 OUTER"],
   ["http://:8080", "PLAINTEXT SASL_SSL", PROXY, "http  8080 OUTER"],
-])("%s beside %s with %j is %s", (text, protocols, more, expected) => {
+])("%s with listeners %s and %j is served as: %s", (text, protocols, more, expected) => {
   const { at, tls, listener } = read(text, protocols, more) ?? expect.fail();
   expect(`${tls === null ? "http" : "https"} ${at.host} ${at.port} ${listener.name}`).toBe(expected);
 });
 
-test("its certificate is the listener's, unless it has its own", () => {
+test("the console uses the listener's certificate, unless it has its own", () => {
   const keyOf = (more: Given) => read(":8443", "PLAINTEXT SASL_SSL", more)?.tls?.current().own?.key;
   expect([keyOf({}), keyOf(OWN)]).toEqual([node.key, own.key]);
 });
@@ -98,11 +98,11 @@ test.each<[string, string, Given, string]>([
   [":8080", "PLAINTEXT PLAINTEXT", LOCAL, "would expose the cluster beyond localhost"],
   ["8080", "PLAINTEXT PLAINTEXT", { "kontiki.console.changes": "off" }, "kontiki.console.changes=off"],
   ["8080", "PLAINTEXT PLAINTEXT", { "kontiki.console.readonly": "true" }, "might make the node less secure"],
-])("%s beside %s with %j is refused: %s", (text, protocols, more, why) => {
+])("%s with listeners %s and %j is rejected: %s", (text, protocols, more, why) => {
   expect(() => read(text, protocols, more)).toThrow(why);
 });
 
-test("ACLs by host keep out those whom the node's address would help", () => {
+test("users are blocked if host-based ACLs would grant them more access from the node's address", () => {
   const entries = [
     "allow read * User:anywhere",
     "allow read 10.0.0.9 User:elsewhere",

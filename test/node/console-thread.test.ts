@@ -1,4 +1,4 @@
-/** The console's thread starts when it is needed, and whatever becomes of it, the next request is served. */
+/** The console's thread starts on demand, and the next request is served even if the thread fails. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { ApiThread, type ThreadOptions } from "../../src/node/console/api-thread
 const folder = mkdtempSync(join(tmpdir(), "kontiki-thread-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** In place of src/console/server/thread.ts, with routes that fail. */
+/** A replacement for src/console/server/thread.ts, with routes that fail. */
 const module = join(folder, "thread.js");
 writeFileSync(
   module,
@@ -50,13 +50,13 @@ test.each([
   expect((await state()).threadId).toBeGreaterThan(before.threadId);
 });
 
-test("a thread that hangs is ended", async () => {
+test("a thread that hangs is terminated", async () => {
   const { api, log, call } = start({ hangMs: 100 });
   expect((await call("hang")).status).toBe(503);
   expect([log[0]?.fields, api.isRunning]).toEqual([{ reason: "no response for 100 ms" }, false]);
 });
 
-test("it runs from the first request until it is idle and has no sessions", async () => {
+test("the thread runs from the first request until it is idle and has no sessions", async () => {
   const { api, log, call, state } = start({ idleMs: 30 });
   expect(api.isRunning).toBe(false);
   await call("fine");

@@ -1,4 +1,7 @@
-/** How soon nodes stop and answer, in virtual time, which no busy machine stretches. test/e2e has the same with real processes. */
+/**
+ * How quickly nodes stop and respond, measured in virtual time so that machine load has no effect. test/e2e covers the
+ * same with real processes.
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { MOVE_MS } from "../../src/controller/coordination/shutdown/controlled-shutdown.js";
 import { errorName } from "../../src/protocol/wire/errors.js";
@@ -8,7 +11,7 @@ import { LiveCluster } from "./live-cluster.js";
 
 function unstarted(nodes: number, coordination = "raft"): LiveCluster {
   const live = new LiveCluster(nodes, { "kontiki.coordination": coordination });
-  live.sim.onHalt = () => undefined; // nothing is started again
+  live.sim.onHalt = () => undefined; // Halted nodes are not restarted.
   onTestFinished(() => live.end());
   return live;
 }
@@ -31,20 +34,20 @@ function stop(live: LiveCluster, id: number): Promise<unknown> {
   return live.until(`node ${id} has stopped`, () => !live.cluster.node(id).isUp);
 }
 
-test("a node that was prepared for its stop ends within a second", async () => {
+test("a node that was prepared for shutdown exits within a second", async () => {
   const live = await threeWithATopic();
   const shutdown = live.cluster.node(2).current?.broker?.coordination.shutdown;
   expect(await shutdown?.leave({ waitMs: 60_000, moveMs: MOVE_MS })).toMatchObject({ phase: "safe", broke: [] });
   expect(await durationMs(live, () => stop(live, 2))).toBeLessThan(1_000);
 });
 
-test("all nodes that are told at once stop within ten seconds", async () => {
+test("nodes that are all stopped at the same time exit within ten seconds", async () => {
   const live = await threeWithATopic();
   expect(await durationMs(live, () => live.stop())).toBeLessThan(10_000);
   expect(live.faults).toEqual([]);
 });
 
-test("a node stops within twelve seconds while ZooKeeper is away", async () => {
+test("a node stops within twelve seconds while ZooKeeper is unreachable", async () => {
   const live = unstarted(1, "zookeeper");
   await live.start();
   for (const { machine } of live.cluster.ensemble) machine.crash();
@@ -55,7 +58,7 @@ test("a node stops within twelve seconds while ZooKeeper is away", async () => {
 test.each([
   ["there is no cluster yet", false],
   ["the metadata quorum has no leader", true],
-])("a node says within a second that %s", async (why, wasFounded) => {
+])("a node reports within a second that %s", async (why, wasFounded) => {
   const live = unstarted(3);
   if (wasFounded) await live.start();
   else live.cluster.start();

@@ -12,7 +12,7 @@ import type { TakenOver, TakeoverState } from "../../src/node/kafka-migration-ma
 const KAFKAS = "#\n#Tue Mar 04 10:00:00 UTC 2025\ncluster.id=Nap71s\nnode.id=2\nversion=1\n";
 const OURS = "version=1\ncluster.id=Other\nnode.id=2\n";
 
-/** @param metas the text of each meta.properties, by its folder */
+/** @param metas the content of each meta.properties, by directory */
 function beside(folder: string, mount: string, metas: Readonly<Record<string, string>>) {
   const files = Object.keys(metas).map((path) => `${path}/meta.properties`);
   const look = (path: string) => ({
@@ -37,7 +37,7 @@ describe("a node without data", () => {
     ["the same, if it was mounted at /bitnami", "/data", "/data", "/data/kafka/data"],
     ["Strimzi's in the image", "/var/lib/kafka/data", "/var/lib/kafka/data", "/var/lib/kafka/data/kafka-log0"],
     ["wurstmeister's", "/kafka/data", "/kafka", "/kafka/kafka-logs-0a1b2c"],
-  ])("refuses %s", (_, folder, mount, kafkas) => {
+  ])("rejects %s", (_, folder, mount, kafkas) => {
     const found = beside(folder, mount, { [kafkas]: KAFKAS });
     expect(found?.isRejected).toBe(true);
     expect(found?.message).toContain(`${kafkas} contains Apache Kafka data (node 2 of cluster Nap71s)`);
@@ -49,11 +49,11 @@ describe("a node without data", () => {
     ["in any folder that is no volume", "/home/ada/shop/node", "/home", "/home/ada/shop/data"],
     ["in the root of the machine", "/kontiki", "/", "/data"],
     ["far from its folder", "/disk/kontiki/node-1", "/disk", "/disk/data"],
-  ])("starts beside a Kafka %s", (_, folder, mount, kafkas) => {
+  ])("starts next to Kafka data %s", (_, folder, mount, kafkas) => {
     expect(beside(folder, mount, { [kafkas]: KAFKAS })).toBeNull();
   });
 
-  test("starts beside another Kontiki", () => {
+  test("starts next to another Kontiki node's data", () => {
     expect(beside("/data/node", "/data", { "/data/data": OURS })).toBeNull();
   });
 });
@@ -65,7 +65,7 @@ test.each(["/data/node", "/data/node/quorum"])("a node with data in %s starts, w
   });
 });
 
-test("on a real volume, the advised setting and a takeover each end the refusal", ({ skip }) => {
+test("on a real volume, either the suggested setting or a takeover allows the node to start", ({ skip }) => {
   skip(process.platform === "win32", "volumes are Unix mount points");
   const volume = fs.mkdtempSync(join(tmpdir(), "kontiki-volume-"));
   onTestFinished(() => fs.rmSync(volume, { recursive: true }));

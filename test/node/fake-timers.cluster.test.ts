@@ -2,7 +2,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { expect, test, vi } from "vitest";
 import { startCluster } from "../../src/node/in-process-cluster.js";
 
-test("a cluster goes on while a test in its process lets hours pass by fake timers", async () => {
+test("a cluster keeps running while a test in its process advances fake timers by hours", async () => {
   const cluster = await startCluster();
   const producer = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).producer();
   const send = async (value: string) => (await producer.send({ topic: "sales", messages: [{ value }] }))[0]?.errorCode;

@@ -1,4 +1,7 @@
-/** A quorum grows from 1 to 5 voters and shrinks to 1 again while records are written; only the nodes that come and go are started and ended. */
+/**
+ * A quorum grows from 1 to 5 voters and shrinks back to 1 while records are written. Only the added and removed nodes
+ * are started and stopped.
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { consume } from "../../src/tools/records/consume.js";
 import { produce } from "../../src/tools/records/produce.js";
@@ -19,7 +22,7 @@ const votersOf = (id: number) =>
     .map((one) => one.id)
     .sort();
 
-test("1, 3, 5, 3 and 1 voters by one value each, and nothing that was acknowledged is lost", async () => {
+test("a quorum goes through 1, 3, 5, 3 and 1 voters without losing an acknowledged record", async () => {
   await pods.start(0, 1);
   await pods.ready(0);
   const client = await pods.connect(0);
@@ -46,7 +49,7 @@ test("1, 3, 5, 3 and 1 voters by one value each, and nothing that was acknowledg
   const notes: string[] = [];
   const set = (...ids: readonly number[]) =>
     setVoters(client, ids, { waitMs: 30_000, note: (text) => notes.push(text) });
-  const grown = set(0, 1, 2); // before they are there
+  const grown = set(0, 1, 2); // The change is requested before the new nodes have started.
   for (const id of [1, 2]) await pods.start(id, 3);
   expect((await grown).text).toContain("nodes 0, 1, 2 vote");
   for (const id of [3, 4]) await pods.start(id, 5);
@@ -60,7 +63,7 @@ test("1, 3, 5, 3 and 1 voters by one value each, and nothing that was acknowledg
   expect((await listVoters(client, () => undefined)).data).toMatchObject({
     leader: 0,
     members: [{ id: 0, role: "leader" }],
-  }); // nobody else is remembered
+  }); // The removed nodes are no longer listed as members.
 
   isOver = true;
   expect((await producing).data).toMatchObject({ records: gaps.records });
@@ -80,7 +83,7 @@ test("1, 3, 5, 3 and 1 voters by one value each, and nothing that was acknowledg
   for (const one of [client, producer]) one.close();
 }, 90_000);
 
-test("whoever removes the leader is told that it is done, whichever broker was asked", async () => {
+test("removing the leader is reported as successful, whichever broker received the request", async () => {
   await Promise.all([0, 1, 2].map((id) => pods.start(id, 3)));
   await pods.ready(0, 1, 2);
   for (let i = 0; i < 12; i++) {
@@ -94,14 +97,14 @@ test("whoever removes the leader is told that it is done, whichever broker was a
   }
 }, 60_000);
 
-test("a broker that was started when there was one voter finds those that came later, when that one is gone", async () => {
+test("a broker started with one voter finds the voters added later, after the original voter is gone", async () => {
   await pods.start(0, 1);
   const { broker } = await pods.start(100, 1);
   await pods.ready(0, 100);
   for (const id of [1, 2]) await pods.start(id, 3);
   const client = await pods.connect(100);
   await setVoters(client, [0, 1, 2], { waitMs: 30_000, note: () => undefined });
-  await pods.sim.sleep(1_000); // a heartbeat has told it
+  await pods.sim.sleep(1_000); // By then, a heartbeat has delivered the new voters to the broker.
   pods.kill(0);
   await pods.until("another one leads", () => pods.leader() !== null);
   await pods.until("the broker is with it", () => broker.isReady());

@@ -1,4 +1,4 @@
-/** What a node says of itself while it starts, recovers, catches up, and when one of its threads is stuck. */
+/** The health that a node reports while it starts, recovers and catches up, and when one of its threads is stuck. */
 import { afterEach, describe, expect, test } from "vitest";
 import { CatchUpReadiness } from "../../src/node/catch-up-readiness.js";
 import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/serve-routes.js";
@@ -35,7 +35,7 @@ async function serve(node: Partial<NodeView>): Promise<(path: string) => Promise
 }
 
 describe("over HTTP", () => {
-  test("a node that recovers is alive, has not started, and tells how far it is; its controller may not have loaded yet", async () => {
+  test("a recovering node is live but not started, and reports progress, even before its controller loads", async () => {
     const progress = { open: 12, found: 3_400 };
     const node: { -readonly [K in keyof NodeView]?: NodeView[K] } = {
       thread: { ask: () => silent } as never,
@@ -54,7 +54,7 @@ describe("over HTTP", () => {
     expect(await get("/ready")).toBe("200 ready");
   });
 
-  test("a broker that is let in is ready once it has caught up", async () => {
+  test("an admitted broker is ready once it has caught up", async () => {
     let awaits: string | null = "2 replicas of this broker are not in sync yet";
     const get = await serve({
       started: true,
@@ -67,7 +67,7 @@ describe("over HTTP", () => {
   });
 });
 
-test("a node that waits for others which only an update brings back lets that update go on, and says so", async () => {
+test("a node waiting for peers that only a rolling update can restore reports ready for that update", async () => {
   let waitsInVain = false;
   const status = { leader: null, awaits: "2 of 3 voters are needed", behindMs: 0 };
   const thread = { ask: (what: string) => Promise.resolve(what === "status" ? { ...status, waitsInVain } : null) };
@@ -82,7 +82,7 @@ test("a node that waits for others which only an update brings back lets that up
   }
 });
 
-test("a thread is stuck when it owes one answer for a minute, whatever the answer would be", async () => {
+test("a thread is stuck if one request gets no response for a minute, and an error counts as a response", async () => {
   let nowMs = 0;
   let answer: Promise<unknown> = Promise.reject(new Error("no handler for pulse"));
   const pulse = new Pulse({ ask: () => answer }, () => nowMs);
@@ -135,9 +135,10 @@ describe("catching up", () => {
     return { told, catching: new CatchUpReadiness(ME, broker, maxMs, (missing) => told.push(missing)) };
   }
 
-  test("a broker without replicas is there at once", () => expect(comer(cluster([])).catching.awaits(0)).toBeNull());
+  test("a broker without replicas is caught up immediately", () =>
+    expect(comer(cluster([])).catching.awaits(0)).toBeNull());
 
-  test("what it left counts until it is back; what others left, or nobody leads, does not", () => {
+  test("only the broker's own out-of-sync replicas count, and only if their partition has a leader", () => {
     const model = cluster([
       [1, 2],
       [2, 1],
@@ -147,12 +148,12 @@ describe("catching up", () => {
     model.fence(1);
     model.up(1);
     expect(outOfSyncReplicas(model.image, ME)).toEqual({ count: 3, first: "t-0" });
-    model.fence(4); // it alone is in sync in the last one, which has no leader now
+    model.fence(4); // Broker 4 is the only in-sync replica of the last partition, which now has no leader.
     expect(outOfSyncReplicas(model.image, ME)).toEqual({ count: 2, first: "t-0" });
     expect(outOfSyncReplicas(model.image, nodeId(2))).toEqual({ count: 0, first: null });
   });
 
-  test("a replica that a reassignment adds comes when it comes", () => {
+  test("a replica that a reassignment is adding does not delay readiness", () => {
     const model = cluster([[2, 3]]);
     model.do(
       decideReassignments(
@@ -169,7 +170,7 @@ describe("catching up", () => {
     expect(outOfSyncReplicas(model.image, ME).count).toBe(0);
   });
 
-  test("it is waited for as long as the setting says, and once for each registration", () => {
+  test("the wait is limited by the setting, and happens once per registration", () => {
     const model = cluster([[2, 1]]);
     model.fence(1);
     model.up(1);

@@ -45,7 +45,7 @@ test("a variable changes its own setting and leaves the others", () => {
   expect(processConfig(load({ KONTIKI_ADVERTISE_DIALLED: "false" }).settings).listeners[0]?.isDialled).toBeUndefined();
 });
 
-test("a node that may be one of several gets neither a quorum of its own nor fewer replicas", () => {
+test("a node that may be one of several gets neither its own quorum nor a lower replication factor", () => {
   const listeners = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093" };
   expect(() => load(listeners)).toThrow(/is required.*\(KAFKA_CONTROLLER_QUORUM_VOTERS\)/);
   const three = load({ ...listeners, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093,2@b:9093,3@c:9093" });
@@ -54,13 +54,13 @@ test("a node that may be one of several gets neither a quorum of its own nor few
   expect(settings.number("offsets.topic.replication.factor")).toBe(3);
 });
 
-test("records go to the volume, and two volumes are not guessed between", () => {
+test("records go to the mounted volume, and two volumes require KAFKA_LOG_DIRS", () => {
   expect(given({}, ["/", "/bitnami"])["log.dirs"]).toBe(resolve("/bitnami/kafka/data"));
   expect(() => load({}, ["/data", "/var/lib/kafka/data"])).toThrow("set KAFKA_LOG_DIRS");
   expect(given({ KAFKA_LOG_DIRS: "/data" }, ["/data", "/kafka"])["log.dirs"]).toBe(resolve("/data"));
 });
 
-test("topics to create", () => {
+test("KAFKA_CREATE_TOPICS is parsed, and invalid entries are rejected", () => {
   expect(load({ KAFKA_CREATE_TOPICS: "a:3:1, b:1:2:compact,c," }).topics).toMatchObject([
     { name: "a", partitions: 3, replicationFactor: 1, configs: [] },
     { name: "b", partitions: 1, replicationFactor: 2, configs: [{ name: "cleanup.policy", value: "compact" }] },
@@ -77,10 +77,11 @@ test("Bitnami's users need a password each, which may have quotes", () => {
   expect(() => load({ ...sasl, KAFKA_CLIENT_PASSWORDS: "x" })).toThrow("specify a password for each user");
   const { settings, users } = load({ ...sasl, KAFKA_CLIENT_PASSWORDS: 'x,y"\\z' });
   expect(Object.fromEntries(users.map(({ name, password }) => [name, password]))).toEqual({ a: "x", b: 'y"\\z' });
-  expect(processConfig(settings).listeners[0]?.security.sasl?.plainUsers).toBeNull(); // PLAIN asks the cluster too
+  // PLAIN also authenticates against the users stored in the cluster.
+  expect(processConfig(settings).listeners[0]?.security.sasl?.plainUsers).toBeNull();
 });
 
-test("the only voter gives internal topics a replica on each broker that has joined it, and obeys a given factor", () => {
+test("a sole voter gives internal topics a replica on each joined broker, or obeys a configured factor", () => {
   const voter = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093", KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093" };
   const replicasWith = (brokers: number, more = {}) => {
     const { settings } = load({ ...voter, ...more });
@@ -98,7 +99,7 @@ test("the only voter gives internal topics a replica on each broker that has joi
   expect(replicasWith(1, { KONTIKI_BROKERS_EXPECTED: "3" })).toEqual([3, 3]);
 });
 
-test("--zookeeper stands for the broker of the container only if it names that broker's ZooKeeper", () => {
+test("--zookeeper selects the container's broker only if it names that broker's ZooKeeper", () => {
   const own = { KAFKA_ZOOKEEPER_CONNECT: "zk1:2181,zk2:2181/shop" };
   expect(insteadOfZooKeeper("zk2/shop/", undefined, own)).toContain("this container's broker");
   for (const other of ["zk1:2181", "zk1:2181/test", "zk1:2182/shop", "zk3:2181/shop", ""])
@@ -107,7 +108,7 @@ test("--zookeeper stands for the broker of the container only if it names that b
   expect(() => insteadOfZooKeeper("zk1:2181/shop", "kafka:9092", own)).toThrow("use only --bootstrap-server");
 });
 
-test("Bitnami's variables that no listener can honour are named, and an empty one asks for certificates", () => {
+test("ineffective Bitnami variables are reported, and an empty KAFKA_TLS_CLIENT_AUTH means required", () => {
   expect(load({ KAFKA_CLIENT_USERS: "a", KAFKA_TLS_CLIENT_AUTH: "required" }).warnings).toEqual([
     expect.stringMatching(/^KAFKA_CLIENT_USERS: .*without a password/),
     expect.stringMatching(/^KAFKA_TLS_CLIENT_AUTH: .*without a certificate/),
@@ -117,24 +118,21 @@ test("Bitnami's variables that no listener can honour are named, and an empty on
   expect(values.get("ssl.client.auth")).toBe("required");
 });
 
-test.skipIf(process.platform !== "linux")(
-  "settings in a folder that cannot be entered are not taken for absent",
-  () => {
-    const folder = mkdtempSync(join(tmpdir(), "kontiki-"));
-    const isRoot = process.geteuid?.() === 0; // who may enter any folder
-    try {
-      expect(exists(join(folder, "server.properties"))).toBe(false);
-      chmodSync(folder, 0);
-      if (isRoot) process.seteuid?.(10_001);
-      expect(exists(join(folder, "server.properties"))).toBe(true);
-    } finally {
-      if (isRoot) process.seteuid?.(0);
-      rmdirSync(folder);
-    }
-  },
-);
+test.skipIf(process.platform !== "linux")("settings in an inaccessible directory are not treated as absent", () => {
+  const folder = mkdtempSync(join(tmpdir(), "kontiki-"));
+  const isRoot = process.geteuid?.() === 0; // Root can enter any directory.
+  try {
+    expect(exists(join(folder, "server.properties"))).toBe(false);
+    chmodSync(folder, 0);
+    if (isRoot) process.seteuid?.(10_001);
+    expect(exists(join(folder, "server.properties"))).toBe(true);
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+    rmdirSync(folder);
+  }
+});
 
-test("tools refuse what they do not do, and show no password", () => {
+test("tools reject unsupported operations, and print no password", () => {
   const syntax = { valued: ["topic"], instead: "kontiki topics" };
   expect(new ToolArguments(["--topic=a", "--topic", "b"], syntax).all("topic")).toEqual(["a", "b"]);
   expect(() => new ToolArguments(["--alter"], syntax)).toThrow(/--alter is not supported.*"kontiki topics"/);
@@ -146,13 +144,13 @@ const COMPOSE = "test/harness/foreign/image/compose";
 const files = readdirSync(join(ROOT, COMPOSE)).filter((file) => file.endsWith(".yaml"));
 type Service = { image: string; ports?: unknown; environment?: string[] | Record<string, unknown> };
 
-test.each(files)("%s is accepted or refused as docs/reference/image.md says", (file) => {
+test.each(files)("%s is accepted or rejected as docs/reference/image.md says", (file) => {
   const row = text("docs/reference/image.md")
     .split("\n")
     .find((line) => line.includes(file));
   expect(row).toBeDefined();
   const yaml = text(`${COMPOSE}/${file}`).replace(/\$\{\w+:-([^}]*)\}/g, "$1");
-  if (/secrets|jaas\.conf|server\.properties/.test(yaml)) return; // needs its mounts
+  if (/secrets|jaas\.conf|server\.properties/.test(yaml)) return; // These examples need mounted files.
   const services = Object.values((parse(yaml, { merge: true }) as { services: Record<string, Service> }).services);
   for (const { environment = {} } of services.filter(({ ports }) => ports !== undefined)) {
     const pairs = Array.isArray(environment)
@@ -175,7 +173,7 @@ test("the Dockerfile has the configuration that is tested and released, and no p
   const { Entrypoint, Cmd, Env, User } = CONFIG;
   const lines = [`ENTRYPOINT ${JSON.stringify(Entrypoint)}`, `CMD ${JSON.stringify(Cmd)}`, `ENV ${Env.join(" ")}`];
   for (const line of [...lines, `USER ${User}`, ...DEBIAN_PACKAGES]) expect(text("deploy/Dockerfile")).toContain(line);
-  // From Debian 13 on /bin is a link in the base image, and Docker refuses to copy a folder over it.
+  // Since Debian 13, /bin is a symbolic link in the base image, and Docker cannot copy a directory over it.
   expect(text("deploy/Dockerfile")).toMatch(/rmdir \/root-files\/bin\n[^]*^FROM gcr.io\/distroless\/cc-debian13$/m);
   const sources = readdirSync(join(ROOT, "src/cli/commands")).map((file) => text(`src/cli/commands/${file}`));
   const commands = [...sources.join("").matchAll(/program\s*\.command\("([\w-]+)/g)].map(([, name]) => name);
@@ -203,7 +201,7 @@ test("the results of wurstmeister's commands become settings, and a failed comma
     );
 });
 
-test("backslashes in a variable stay literal with a warning, unless they are declared or can only be escapes", () => {
+test("backslashes in a variable stay literal with a warning, unless declared or unambiguous escapes", () => {
   const password = { KAFKA_SSL_KEY_PASSWORD: "a\\\\\\\\b" };
   expect(given(password)["ssl.key.password"]).toBe("a\\\\\\\\b");
   expect(load(password).warnings).toEqual([expect.stringContaining("KONTIKI_ENVIRONMENT_ESCAPES=true")]);
@@ -226,7 +224,7 @@ test.each([
   expect(containerBroker(variables)).toBe(address);
 });
 
-test("an unwritable data directory is reported with the user and the remedy, unless it is only one disk of several", () => {
+test("an unwritable data directory is reported with the user and the remedy, unless there are other disks", () => {
   const obstacle = (path: string) =>
     path.startsWith(resolve("/data"))
       ? ({ code: "EACCES", path: "/data", owner: "0:0", user: "10001:10001" } as const)

@@ -1,4 +1,4 @@
-/** Where a cluster inside a program answers. */
+/** The addresses and the lifecycle of a cluster that runs inside a program. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { connect } from "node:net";
@@ -20,7 +20,7 @@ const answers = (host: string, port: number) =>
     socket.unref();
   });
 
-test("localhost, whichever of its addresses a client takes first", async () => {
+test("the cluster is reachable on localhost, whichever of its addresses a client tries first", async () => {
   const cluster = await startCluster();
   try {
     const port = Number(cluster.bootstrapServers.replace("127.0.0.1:", ""));
@@ -31,7 +31,7 @@ test("localhost, whichever of its addresses a client takes first", async () => {
   }
 });
 
-test("a second close does nothing, as in a test and once more behind it", async () => {
+test("closing a cluster a second time has no effect", async () => {
   const cluster = await startCluster();
   const port = portOf(cluster);
   await Promise.all([cluster.close(), cluster.close()]);
@@ -42,7 +42,7 @@ test("a second close does nothing, as in a test and once more behind it", async 
   expect((await withClient(successor, (client) => client.metadata([]))).brokers).toHaveLength(1);
 });
 
-test("a program that ends without closing its cluster leaves no folder behind", () => {
+test("a program that exits without closing its cluster leaves no directory behind", () => {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-left-"));
   try {
     const program = `require(${JSON.stringify(join(__dirname, "../../dist/index.js"))}).startCluster().then(() => process.exit(3))`;
@@ -53,7 +53,10 @@ test("a program that ends without closing its cluster leaves no folder behind", 
   }
 });
 
-/** Runs a program with a temporary folder of its own. @returns how it has ended and what it has printed, once that folder is empty */
+/**
+ * Runs a program with its own temporary directory, and waits until that directory is empty.
+ * @returns the program's exit status and output
+ */
 async function leavingNothing(program: string): Promise<readonly [number | string | null, string]> {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-left-"));
   try {
@@ -67,14 +70,14 @@ async function leavingNothing(program: string): Promise<readonly [number | strin
   }
 }
 
-test("nor does one that is killed, as test runners do with their workers", async () => {
+test("a program that is killed, as test runners kill their workers, leaves no directory behind", async () => {
   expect(await leavingNothing('startCluster().then(() => process.kill(process.pid, "SIGKILL"))')).toEqual([
     "SIGKILL",
     "",
   ]);
 });
 
-test("a start that fails half-way leaves no folder, and nothing that keeps the program alive", async () => {
+test("a start that fails halfway leaves no directory, and nothing that keeps the program alive", async () => {
   const port = await freeRow(3);
   const program = `const taken = require("net").createServer().listen(${port + 1}, "127.0.0.1", async () => {
     await startCluster({ nodes: 3, port: ${port} }).catch((error) => console.log(error.code));
@@ -90,12 +93,12 @@ test("three nodes in one program need neither gRPC nor a logger", async () => {
   expect(await leavingNothing(program)).toEqual([0, "[]"]);
 });
 
-test("a number of nodes that is none is refused", async () => {
+test("an invalid number of nodes is rejected", async () => {
   for (const nodes of [0, -1, 1.5, Number.NaN])
     await expect(startCluster({ nodes })).rejects.toThrow("is not a valid node count");
 });
 
-test("a program's own listeners are what clients are told", async () => {
+test("the listeners that a program configures are advertised to clients", async () => {
   const [port, controllerPort] = await freePorts(2);
   const cluster = await startCluster({
     settings: {
@@ -110,7 +113,7 @@ test("a program's own listeners are what clients are told", async () => {
   }
 });
 
-test("settings may be numbers; heartbeats without a pause, as Kafka takes them, keep a node ready", async () => {
+test("settings may be numbers, and a heartbeat interval of 0, which Kafka accepts, keeps a node ready", async () => {
   const cluster = await startCluster({
     settings: { "broker.heartbeat.interval.ms": 0, "auto.create.topics.enable": false },
   });
@@ -128,7 +131,7 @@ test("settings may be numbers; heartbeats without a pause, as Kafka takes them, 
   });
 });
 
-test("three nodes on a ZooKeeper server of ours, whose folder nobody else takes for his", async () => {
+test("three nodes restart on Kontiki's ZooKeeper server, and a Raft cluster rejects their directory", async () => {
   const data = mkdtempSync(join(tmpdir(), "kontiki-cluster-"));
   try {
     for (let start = 0; start < 2; start++) {

@@ -28,7 +28,7 @@ test("a restart neither brings back a removed user nor undoes a changed password
   expect(Object.values(kept(started(administered(first, "other"), "one")))).toEqual(["other", "other"]);
 });
 
-test("another password in the variable is set, once", () => {
+test("a changed password in the variable is applied once", () => {
   const first = started(ClusterImage.empty, "one");
   const second = started(first, "two");
   for (const mechanism of SCRAM_MECHANISMS) expect(kept(second)[mechanism]).not.toBe(kept(first)[mechanism]);

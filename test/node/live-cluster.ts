@@ -1,4 +1,4 @@
-/** Nodes 1 to n in simulated time, for tests that ask a whole cluster something. */
+/** Nodes 1 to n in simulated time, for tests that send requests to a whole cluster. */
 import type { NodeId } from "../../src/platform/base/branded-id-types.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import type { MetadataImage } from "../../src/controller/metadata/image-interfaces.js";
@@ -24,7 +24,7 @@ export class LiveCluster extends LiveStage {
     this.cluster = new SimCluster(this.sim, { nodes, settings, ...(onZooKeeper && { coordination: "zookeeper" }) });
   }
 
-  /** Nodes that stop and start only when the test says so. */
+  /** Starts a cluster whose nodes stop and restart only on the test's request. */
   static async start(nodes: number): Promise<LiveCluster> {
     const cluster = new LiveCluster(nodes);
     cluster.sim.onHalt = () => undefined;
@@ -44,18 +44,18 @@ export class LiveCluster extends LiveStage {
     return node.isUp && node.current?.broker?.isReady() === true;
   }
 
-  /** As SIGTERM to all at once. */
+  /** Like sending SIGTERM to all nodes at the same time. */
   async stop(): Promise<void> {
     for (const node of this.cluster.nodes) node.stop();
     await this.until("all nodes have stopped", () => this.cluster.nodes.every((node) => !node.isUp));
   }
 
-  /** kill -9. */
+  /** Like kill -9. */
   kill(id: number | null): void {
     if (id !== null) this.cluster.node(id).machine.crash();
   }
 
-  /** kill -9, until it is started again. */
+  /** Like kill -9. The node stays down until the test starts it again. */
   down(id: number): void {
     this.cluster.node(id).wanted = false;
     this.kill(id);
@@ -73,7 +73,7 @@ export class LiveCluster extends LiveStage {
     return this.image.topic(topic)?.partition(partition)?.leader ?? null;
   }
 
-  /** The time as clients have it. */
+  /** The wall clock time that clients see. */
   get wallMs(): number {
     return this.world.clock.wallMs();
   }
@@ -82,7 +82,7 @@ export class LiveCluster extends LiveStage {
     return KafkaClient.connect(this.world, [{ host: `n${id}`, port: BROKER_PORT }], timeoutMs);
   }
 
-  /** Runs with a client of its own, that is closed afterwards. */
+  /** Runs the callback with a new client, and closes the client afterwards. */
   async withClient<T>(id: number, run: (client: KafkaClient) => Promise<T>): Promise<T> {
     const client = await this.connect(id);
     try {

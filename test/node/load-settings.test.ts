@@ -1,4 +1,4 @@
-/** Settings files as people save them, and the files that Apache Kafka ships. */
+/** Settings files as users save them, and the files that Apache Kafka ships. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -57,34 +57,34 @@ describe("a file as it was saved", () => {
     });
   });
 
-  test("a folder, and a file that is not there, are named", () => {
+  test("the error names a path that is a directory or does not exist", () => {
     expect(() => loadSettings(folder, {})).toThrow(/^--config: .*kontiki-settings-.* is a directory/);
     expect(() => loadSettings(join(folder, "none"), {})).toThrow(/^--config: .*none/);
   });
 });
 
 describe("files for Apache Kafka", () => {
-  test("the one that Kafka 4 ships founds a quorum of one", () => {
+  test("the file that Kafka 4 ships bootstraps a single-voter quorum", () => {
     expect(node(KAFKA_4)).toMatchObject({
       voters: [{ id: 1, host: "localhost", port: 9093 }],
       dataDirectory: resolve("/tmp/kraft-combined-logs"),
     });
   });
 
-  test("several controllers by their addresses alone: what to write", () => {
+  test("several controllers listed only by address are rejected with the setting to use instead", () => {
     const several = KAFKA_4.replace("servers=localhost:9093", "servers=a:9093,b:9093");
     expect(() => node(several)).toThrow(
       "replace it with controller.quorum.voters=1@a:9093,2@b:9093, using the node.id of each",
     );
   });
 
-  test("ZooKeeper: the line, and what to write in its place", () => {
+  test("zookeeper.connect is rejected with its line number and the setting to use instead", () => {
     expect(() => node("broker.id=0\nzookeeper.connect=localhost:2181\nlog.dirs=/tmp/kafka-logs\n")).toThrow(
       /^zookeeper\.connect=localhost:2181: nodes store the metadata themselves.*controller\.quorum\.voters=.*\(line 2 of .*server\.properties\)$/,
     );
   });
 
-  test("no host anywhere: all interfaces, and the machine's name for clients", () => {
+  test("without any host, a node binds all interfaces and advertises the machine's host name", () => {
     const config = node(KAFKA_4.replace(/^advertised.*\n/m, ""));
     expect(config).toMatchObject({
       machineName: "box",
@@ -93,14 +93,14 @@ describe("files for Apache Kafka", () => {
     });
   });
 
-  test("0.0.0.0 is nothing that a client can be told", () => {
+  test("0.0.0.0 cannot be advertised to clients", () => {
     expect(() => node(FILE.replace("PLAINTEXT://localhost", "PLAINTEXT://0.0.0.0"))).toThrow(
       "add advertised.listeners=PLAINTEXT://HOST:9092",
     );
   });
 });
 
-describe("slips that would cost data", () => {
+describe("mistakes that would lose data", () => {
   test.each([
     ["log.retention.ms=0", "log.retention.ms=0: must be at least 1, or -1"],
     ["log.retention.hours=0", "log.retention.hours=0: must be at least 1, or -1"],
@@ -115,7 +115,7 @@ describe("slips that would cost data", () => {
     ["log.retention.hours=90min", "must be a whole number of hours"],
     ["num.partitions=3 # three", "put the comment on its own line"],
     ['num.partitions="3"', "remove the quotes"],
-  ])("%s is refused", (line, wrong) => {
+  ])("%s is rejected", (line, wrong) => {
     expect(() => node(`${FILE}${line}\n`)).toThrow(wrong);
   });
 
@@ -131,26 +131,26 @@ describe("slips that would cost data", () => {
     expect(names.map((name) => settings.text(name))).toEqual(["604800000", "72", "67108864", "1073741824"]);
   });
 
-  test("a value with the line end of a secret is the value", () => {
+  test("a trailing newline, as in a secret file, is stripped from a value", () => {
     const { settings } = load(FILE, { KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: "true\n", KAFKA_LOG_DIRS: "data \r\n" });
     expect(settings.flag("unclean.leader.election.enable")).toBe(true);
     expect(settings.text("log.dirs")).toBe(resolve("data"));
   });
 
-  test("quotes that are taken as part of a name or a folder are told", () => {
+  test("quotes that become part of a name or a path cause a warning", () => {
     expect(load(`${FILE}broker.rack='b'\n`).warnings.join("\n")).toContain(
       "broker.rack='b': the quotes are part of the value: remove them (line 7",
     );
   });
 
-  test("folders are compared as they are written, whichever is relative", () => {
+  test("directories are compared as resolved paths, whether they are relative or absolute", () => {
     const file = FILE.replace("/srv/größe", "data");
     for (const cordoned of ["data", resolve("data").replaceAll("\\", "/"), "*"])
       expect(node(`${file}cordoned.log.dirs=${cordoned}\n`).dataDirectory).toBe(resolve("data"));
     expect(() => node(`${file}cordoned.log.dirs=date\n`)).toThrow("is not in log.dirs");
   });
 
-  test("the variable is named", () => {
+  test("the error names the environment variable", () => {
     expect(() => load(FILE, { KAFKA_LOG_DIRS: "" })).toThrow("log.dirs=: is empty (KAFKA_LOG_DIRS)");
   });
 });

@@ -1,4 +1,7 @@
-/** When a node without a quorum counts as ready all the same: only where it is certain that nothing runs which an update could harm. */
+/**
+ * A node without a quorum counts as ready only if it is certain that nothing is running that a rolling update could
+ * disrupt.
+ */
 import { expect, test } from "vitest";
 import {
   afterCheck,
@@ -14,25 +17,24 @@ import { NetworkFault, NoSuchName, type NetworkFaultCode } from "../../src/platf
 
 test.each([
   [1, 0, 0, true, false],
-  [3, 1, 1, true, false], // two are a quorum
-  [3, 2, 1, true, false], // the one that is silent may be there
+  [3, 1, 1, true, false], // The other two form a quorum.
+  [3, 2, 1, true, false], // The unresponsive voter may be running.
   [3, 2, 2, true, true],
   [5, 2, 2, true, false],
-  [5, 4, 3, true, true], // whether the silent one is there or not
+  [5, 4, 3, true, true], // No quorum can form, even if the unresponsive voter is running.
   [7, 3, 3, true, false],
   [7, 4, 4, true, true],
-  [3, 1, 1, false, true], // all are needed to found a cluster
-  [3, 2, 1, false, false], // the silent one may belong to one
+  [3, 1, 1, false, true], // Bootstrapping a cluster needs all voters.
+  [3, 2, 1, false, false], // The unresponsive voter may belong to an existing cluster.
   [3, 0, 0, false, false],
-])(
-  "of %i voters %i are missing and %i do not run, in a cluster that is founded (%s): none can form is %s",
-  (...row) => {
-    const [count, missing, absent, isFounded, isSo] = row;
-    expect(afterCheck(NO_WATCH, { count, missing, absent, isFounded }, 5).sinceMs).toBe(isSo ? 5 : null);
-  },
-);
+])("%i voters, %i missing, %i known to be down, bootstrapped %s: quorum is impossible is %s", (...row) => {
+  const [count, missing, absent, isFounded, isSo] = row;
+  expect(afterCheck(NO_WATCH, { count, missing, absent, isFounded }, 5).sinceMs).toBe(isSo ? 5 : null);
+});
 
-/** Looks every 3 s, as a probe does, while so many of three voters do not run. */
+/**
+ * Checks every 3 s, like a readiness probe. `absent` gives the number of the three voters that are down at each check.
+ */
 function probes(absent: readonly number[], everyMs = 3_000) {
   let vigil = NO_WATCH;
   absent.forEach(
@@ -41,18 +43,20 @@ function probes(absent: readonly number[], everyMs = 3_000) {
   return vigil;
 }
 
-test("it takes 20 s without a break, and longer before a first start", () => {
+test("a quorum must be impossible for 20 s without interruption, and longer before a first start", () => {
   const looks = (ms: number) => Array.from({ length: ms / 1_000 + 1 }, () => 2);
   expect(waitsInVain(probes(looks(RESTART_MS - 1_000), 1_000), true)).toBe(false);
   expect(waitsInVain(probes(looks(RESTART_MS), 1_000), true)).toBe(true);
   expect(waitsInVain(probes(looks(RESTART_MS), 1_000), false)).toBe(false);
   expect(waitsInVain(probes(looks(FIRST_START_MS), 1_000), false)).toBe(true);
-  expect(waitsInVain(probes([2, 2, 2, 2, 1, 2, 2, 2, 2]), true)).toBe(false); // somebody was there for a moment
-  expect(waitsInVain(probes([2, 2, 2, 2, 2, 2, 2, 2, 1]), true)).toBe(false); // and here somebody is there again
-  expect(waitsInVain(probes([2, 2, 2, 2], CHECK_GAP_MS + 1), true)).toBe(false); // nobody has looked in between
+  expect(waitsInVain(probes([2, 2, 2, 2, 1, 2, 2, 2, 2]), true)).toBe(false); // A voter was briefly running.
+  // A voter is running again at the last check.
+  expect(waitsInVain(probes([2, 2, 2, 2, 2, 2, 2, 2, 1]), true)).toBe(false);
+  // The gaps between checks are too long.
+  expect(waitsInVain(probes([2, 2, 2, 2], CHECK_GAP_MS + 1), true)).toBe(false);
 });
 
-test("only a machine that says so, or a name that is gone, tells that a voter does not run", async () => {
+test("only a refused connection or a nonexistent name proves that a voter is down", async () => {
   const looksFor = async (fault: NetworkFault | null) => {
     let nowMs = 0;
     const told: string[] = [];
@@ -66,23 +70,24 @@ test("only a machine that says so, or a name that is gone, tells that a voter do
     const missing = [1, 2].map((id) => ({ id, address: { host: `n${id}`, port: 9093 }, end: null }));
     let ready = false;
     for (; nowMs <= 2 * RESTART_MS; nowMs += 3_000) ready = await voter.check({ count: 3, missing, isFounded: true });
-    expect(told.length).toBe(ready ? 1 : 0); // once, not with each probe
+    expect(told.length).toBe(ready ? 1 : 0); // The warning is logged once, not on every probe.
     return ready;
   };
   expect(await looksFor(new NetworkFault("refused", ""))).toBe(true);
   expect(await looksFor(new NoSuchName(""))).toBe(true);
   for (const code of ["unresolved", "unreachable", "timed-out", "reset", "untrusted"] satisfies NetworkFaultCode[])
     expect(await looksFor(new NetworkFault(code, "")), code).toBe(false);
-  expect(await looksFor(null)).toBe(false); // somebody listens, whoever it is
+  expect(await looksFor(null)).toBe(false); // Some process is listening, so the voter may be running.
 });
 
-test("voters that have moved while no name server answers are not taken for dead", async () => {
+test("voters that have moved during a DNS outage are not considered down", async () => {
   let nowMs = 0;
   const voter = new LoneVoter({
     clock: { nowMs: () => nowMs } as never,
     logger: { warn: () => undefined } as never,
     network: {
-      connect: ({ anew = false }) => Promise.reject(new NetworkFault(anew ? "unresolved" : "refused", "")), // where they were before, nothing listens
+      // Nothing listens at the voters' old addresses.
+      connect: ({ anew = false }) => Promise.reject(new NetworkFault(anew ? "unresolved" : "refused", "")),
     } as never,
   });
   const missing = [1, 2].map((id) => ({ id, address: { host: `n${id}`, port: 9093 }, end: null }));
@@ -90,11 +95,11 @@ test("voters that have moved while no name server answers are not taken for dead
     expect(await voter.check({ count: 3, missing, isFounded: true })).toBe(false);
 });
 
-test("a set whose pods are all broken is mended one by one, founded or not: each lets the next one be replaced", async () => {
+test("a rolling update repairs a set of broken pods one by one, whether it was bootstrapped or not", async () => {
   const set = await PodSet.make();
   try {
     for (const round of ["a first start", "over the disks of before"]) {
-      /** Kubernetes: the last pod first, and no other before it is ready. */
+      /** Like Kubernetes: replace the last pod first, and continue only once it is ready. */
       for (const id of [2, 1, 0]) {
         const { controller, broker } = await set.start(id, 3);
         const voter = new LoneVoter(set.world);

@@ -1,4 +1,4 @@
-/** Who counts as a node of the cluster by the settings, and which settings do not start a node. */
+/** Which peers the settings recognize as cluster nodes, and which settings prevent a node from starting. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -40,41 +40,41 @@ function securityOf(settings: { readonly [name: string]: string }): NodeSecurity
 const SECURE = { ...CERTIFICATES, [MAP]: "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL" };
 
 describe("a peer", () => {
-  test("is a node if its certificate stands for whom ours stands for", () => {
+  test("is a node if its certificate has the same principal as this node's certificate", () => {
     const security = securityOf(SECURE);
     expect(security?.isNode("CN=node-1,O=Example")).toBe(true);
     for (const other of [null, "", "CN=node-2,O=Example", "CN=node-1", "cn=node-1,o=example"])
       expect(security?.isNode(other)).toBe(false);
   });
 
-  test("is one by the rules that make names of certificates, too", () => {
+  test("is a node if the principal mapping rules give it this node's principal", () => {
     const security = securityOf({ ...SECURE, "ssl.principal.mapping.rules": "RULE:^CN=node-.*$/node/,DEFAULT" });
     expect(security?.isNode("CN=node-2,O=Example")).toBe(true);
     expect(security?.isNode("CN=alice,O=Example")).toBe(false);
   });
 
-  test("is one if super.users names it", () => {
+  test("is a node if super.users names it", () => {
     const security = securityOf({ ...SECURE, "super.users": "User:CN=node-2,O=Example;User:admin" });
     expect(security?.isNode("CN=node-2,O=Example")).toBe(true);
     expect(security?.isNode("CN=node-3,O=Example")).toBe(false);
   });
 
-  test("is one if super.users has its name as earlier builds wrote it", () => {
+  test("is a node if super.users has its name in the format of earlier builds", () => {
     const security = securityOf({ ...SECURE, "super.users": "User:CN=node=2,O=Example" });
     expect(security?.isNode(String.raw`CN=node\=2,O=Example`)).toBe(true);
     expect(security?.isNode("CN=node-2,O=Example")).toBe(false);
   });
 });
 
-describe("the controllers' port", () => {
-  test("takes and dials what its protocol says", () => {
+describe("the controller listener", () => {
+  test("accepts and opens connections with its configured protocol", () => {
     expect(securityOf({})).toBeNull();
     expect(securityOf(SECURE)?.accepts).toEqual({ plaintext: false, tls: true });
     expect(securityOf(SECURE)?.serving.clients).toBe("required");
     expect(securityOf(SECURE)?.dialling("kafka-2")?.name).toBe("kafka-2");
   });
 
-  test("takes both while a cluster changes, and dials as its protocol says", () => {
+  test("accepts both protocols during a migration, and connects with its configured protocol", () => {
     const both = { "kontiki.controller.accepts": "plaintext, SSL" };
     expect(securityOf({ ...SECURE, ...both })?.accepts).toEqual({ plaintext: true, tls: true });
     const before = securityOf({ ...CERTIFICATES, ...both });
@@ -82,7 +82,7 @@ describe("the controllers' port", () => {
     expect(before?.dialling("kafka-2")).toBeNull();
   });
 
-  test("of brokers on ZooKeeper is as safe as their own listener", () => {
+  test("of brokers on ZooKeeper has the same security as the inter-broker listener", () => {
     const settings = {
       "kontiki.coordination": "zookeeper",
       "zookeeper.connect": "10.0.0.1:2181",
@@ -122,7 +122,7 @@ test.each<[string, { readonly [name: string]: string }, RegExp]>([
   expect(() => securityOf(settings)).toThrow(says);
 });
 
-test("rules of access go with an open port on loopback, or one that people vouch for", () => {
+test("ACLs allow a plaintext controller listener on loopback, or if the operator explicitly accepts it", () => {
   const voters = { "controller.quorum.voters": "1@127.0.0.1:9093" };
   const listeners = "PLAINTEXT://10.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
   expect(securityOf({ ...GUARDED, ...voters, listeners })).toBeNull();

@@ -1,4 +1,7 @@
-/** Nodes of one settings file in simulated time, as pods of a set have it: found by number, started and ended one by one. Each has a machine of its own. */
+/**
+ * Nodes that share one settings file, like the pods of a StatefulSet, in simulated time. They are identified by
+ * ordinal, started and stopped individually, and each has its own machine.
+ */
 import type { BrokerRole } from "../../src/node/broker-role.js";
 import type { ControllerRole } from "../../src/node/controller-role.js";
 import { KafkaClient, type Address } from "../../src/client/cluster/kafka-client.js";
@@ -14,7 +17,7 @@ export interface Pod {
 }
 
 export class PodSet extends LiveStage {
-  /** Where the commands run that a test gives. */
+  /** The World in which a test's admin commands run. */
   readonly world: SimWorld = this.sim.world("admin");
   readonly pods = new Map<number, Pod>();
 
@@ -31,7 +34,9 @@ export class PodSet extends LiveStage {
     return KafkaClient.connect(this.world, this.addresses(...ids), 10_000);
   }
 
-  /** @param size how many voters its settings expect. Nodes from 100 on are brokers alone. */
+  /**
+   * @param size the number of voters that the node's settings expect. Nodes with an id of 100 or more are brokers only.
+   */
   async start(id: number, size: number, more: { readonly [name: string]: string } = {}): Promise<Pod> {
     const isController = id < 100;
     const settings = {
@@ -59,13 +64,13 @@ export class PodSet extends LiveStage {
     await Promise.all(ids.map((id) => new Promise<void>((resolve) => this.pods.get(id)?.broker.onReady(resolve))));
   }
 
-  /** As kill -9. */
+  /** Like kill -9. */
   kill(id: number): void {
     this.pods.get(id)?.node.machine.crash();
     this.pods.delete(id);
   }
 
-  /** As SIGTERM. */
+  /** Like SIGTERM. */
   async stop(id: number): Promise<void> {
     const node = this.pods.get(id)?.node;
     node?.stop();

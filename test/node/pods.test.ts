@@ -1,4 +1,7 @@
-/** One settings file for all pods of a set: what differs is filled in, and the quorum is numbered. */
+/**
+ * One settings file for all pods of a StatefulSet: per-pod values are substituted, and the voters are derived from
+ * ordinals.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -71,7 +74,7 @@ describe("what differs between the pods of a set", () => {
     ],
     ["node.id", "{pod+1}", "pod is log-brokers-12, which is not a number"],
     ["node.id", "{id}", "{id} is unknown"],
-  ])("%s=%s says what is wrong", (name, value, wrong) => {
+  ])("%s=%s is rejected with the reason", (name, value, wrong) => {
     expect(() => node([changed(name, value)])).toThrow(`${name}: `);
     expect(() => node([changed(name, value)])).toThrow(wrong);
   });
@@ -83,14 +86,14 @@ describe("what differs between the pods of a set", () => {
   });
 });
 
-describe("a quorum by number", () => {
-  test("its voters are nodes 0 to size - 1, and any other would be found in the same way", () => {
+describe("a quorum defined by its size", () => {
+  test("has nodes 0 to size - 1 as voters, and derives any other node's address in the same way", () => {
     const config = node([SHARED, "kontiki.quorum.size=1\n"]);
     expect(config.voters).toEqual([{ id: 0, host: "log-0.log.shop.svc.cluster.local", port: 9093 }]);
     expect(config.controllerAt(nodeId(4))).toEqual({ host: "log-4.log.shop.svc.cluster.local", port: 9093 });
   });
 
-  test("a controller beyond it follows, since the quorum may shrink before its nodes do", () => {
+  test("lets a controller outside the quorum start, since the quorum may shrink before its nodes stop", () => {
     const text = changed("node.id", "{ordinal}")
       .replace("process.roles=broker", "process.roles=broker,controller")
       .replace("listeners=PLAINTEXT://:9092,", "listeners=CONTROLLER://:9093,PLAINTEXT://:9092,");
@@ -102,7 +105,7 @@ describe("a quorum by number", () => {
     expect(node([text, "kontiki.quorum.found=false"], { ...POD, POD_NAME: "log-0" }).mayBootstrap).toBe(false);
   });
 
-  test("half of it, or both ways at once, is refused", () => {
+  test("is rejected if it is only partly configured, or combined with controller.quorum.voters", () => {
     expect(() => node([changed("kontiki.quorum.address", "log-0:9093")])).toThrow("must be set together");
     expect(() => node([SHARED, "controller.quorum.voters=0@a:9093"])).toThrow("are mutually exclusive");
     expect(() => node([changed("node.id", "1")])).toThrow(
@@ -111,7 +114,7 @@ describe("a quorum by number", () => {
   });
 });
 
-test("what nodes could not start with is told before they have to", () => {
+test("settings that would prevent startup are reported by a check in advance", () => {
   const rest = "kontiki.quorum.size=3\n";
   expect(() => checkSettings(SHARED + rest)).not.toThrow();
   expect(() => checkSettings(`${SHARED}log.retention.hour=24\n`)).toThrow("did you mean log.retention.hours?");

@@ -1,4 +1,7 @@
-/** Ready is who can serve, judged by its own connections: where a name is published once the node is ready, nobody can dial it before. */
+/**
+ * A node decides that it is ready from its own connections. If its DNS name is published only once it is ready, no peer
+ * can connect to it earlier.
+ */
 import { afterAll, expect, test } from "vitest";
 import { startBroker, type BrokerRole } from "../../src/node/broker-role.js";
 import { nodeConfig } from "../../src/node/config.js";
@@ -57,7 +60,7 @@ afterAll(async () => {
   for (const end of ends.reverse()) await end();
 });
 
-test("a node is ready before anybody can dial it by its name", async () => {
+test("a node becomes ready before any peer can reach it by name", async () => {
   const folder = await makeTemporaryDirectory("kontiki-ready-");
   ends.push(() => removeDirectory(folder));
   const ports = await freePorts(6);

@@ -1,4 +1,7 @@
-/** Requests to a schema registry, by Node's own client: it can set any header, and needs no timer that a test may fake. */
+/**
+ * Sends requests to a schema registry with Node's own HTTP client, which can set any header and uses no timer that a
+ * test might fake.
+ */
 import * as http from "node:http";
 import * as https from "node:https";
 import { expect } from "vitest";

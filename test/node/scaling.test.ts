@@ -1,4 +1,7 @@
-/** One node becomes three and one again as the chart has it: settings that change with the number of nodes are read at a start alone, and nobody is restarted. */
+/**
+ * Scales from one node to three and back, as the chart does: settings that depend on the node count are read only at
+ * startup, and no node is restarted.
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
 import { drainBrokers } from "../../src/tools/reassign/drain.js";
@@ -43,8 +46,8 @@ async function factors(client: KafkaClient): Promise<{ readonly [topic: string]:
   return Object.fromEntries(partitions.map(({ topic, replicas }) => [topic, replicas.length]));
 }
 
-test("new topics and committed offsets have as many copies as there are brokers for them; users are told of their own topics", async () => {
-  const growing = hook("after", 0); // before anybody listens
+test("new topics and the offsets topic follow the broker count, and existing user topics get a note", async () => {
+  const growing = hook("after", 0); // The hook starts before any node is listening.
   await start(0, 1);
   expect((await growing).text).toBe("1 voter, 1 broker");
   const client = await pods.connect(0);
@@ -78,7 +81,7 @@ test("new topics and committed offsets have as many copies as there are brokers 
   client.close();
 }, 90_000);
 
-test("a first installation that never came up is no cluster to wait for: the next upgrade goes on", async () => {
+test("an upgrade does not wait for a first installation that never came up", async () => {
   for (const id of [1, 2]) await start(id, 3); // node 0 cannot start
   expect((await hook("before", 0, 1, 2)).text).toBe(
     "the cluster is not bootstrapped yet, or too few voters are running for a quorum; continuing, because this change may repair it",

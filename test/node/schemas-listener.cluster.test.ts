@@ -1,4 +1,4 @@
-/** The registry's listener, at a cluster with SASL and ACLs. */
+/** The schema registry's listener, in a cluster with SASL and ACLs. */
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -63,7 +63,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("a call has the rights of its user, who logs in by a password or a token", async () => {
+test("a request has the permissions of its user, who authenticates with a password or a token", async () => {
   const bearer = (seconds: number) => {
     const token = signedToken(signer, { sub: "alice", iat: 0, exp: Math.floor(Date.now() / 1_000) + seconds });
     return { headers: { authorization: `Bearer ${token}` } };
@@ -78,7 +78,7 @@ test("a call has the rights of its user, who logs in by a password or a token", 
   expect(await subjects(bearer(-600))).toMatchObject(refused(401, "token is not valid"));
 });
 
-test("whom the listener keeps out is refused, after its delay, and is not told whether the user exists", async () => {
+test("failed authentication is rejected after a delay, and does not reveal whether the user exists", async () => {
   expect(await subjects({})).toMatchObject({
     ...refused(401, "a user and password (Basic) or a token (Bearer)"),
     headers: { "www-authenticate": expect.stringMatching(/^Basic /) },
@@ -90,7 +90,7 @@ test("whom the listener keeps out is refused, after its delay, and is not told w
   }
 });
 
-test("a password that has worked ends with its change, and with its user", async () => {
+test("a previously accepted password is rejected once it is changed or its user is deleted", async () => {
   await setPassword("bob", "first");
   await expect.poll(() => statusOf("bob:first"), PATIENCE).toBe(200);
   await setPassword("bob", "second");
@@ -100,7 +100,7 @@ test("a password that has worked ends with its change, and with its user", async
   await expect.poll(() => statusOf("bob:second"), PATIENCE).toBe(401);
 });
 
-test("a web page can neither write nor read, even with a login", async () => {
+test("a web page can neither write nor read, even with credentials", async () => {
   const fromPage = await register(cluster.registry, "page-value", {
     ...ADMIN,
     headers: { origin: "http://a.example" },
@@ -115,7 +115,7 @@ test("a web page can neither write nor read, even with a login", async () => {
   expect(await subjectsOf(cluster.registry, ADMIN)).not.toContain("page-value");
 });
 
-test("a schema of 1 MiB fits, and a body above the limit is refused", async () => {
+test("a schema of 1 MiB fits, and a body above the limit is rejected", async () => {
   expect((await register(cluster.registry, "large-value", ADMIN, '"'.repeat(512 * 1024))).status).toBe(200);
   const tooLarge = await register(cluster.registry, "large-value", ADMIN, "x".repeat(LIMITS.bodyMaxBytes));
   expect(tooLarge).toMatchObject(refused(413, "8 MiB"));
@@ -125,12 +125,12 @@ test.each([
   ["*/*", "application/vnd.schemaregistry.v1+json"],
   ["application/json", "application/json"],
   ["application/vnd.schemaregistry.v1+json, application/json; q=0.5", "application/vnd.schemaregistry.v1+json"],
-])("who accepts %s gets %s, and keeps the connection", async (accept, type) => {
+])("a client that accepts %s gets %s, and keeps its connection", async (accept, type) => {
   const { headers } = await subjects({ ...ADMIN, headers: { accept } });
   expect(headers).toMatchObject({ "content-type": type, connection: "keep-alive" });
 });
 
-test("malformed requests are refused in Confluent's shape too", async () => {
+test("malformed requests are also rejected in Confluent's error format", async () => {
   expect(await subjects({ headers: { long: "x".repeat(40_000) } })).toMatchObject(refused(431, "headers"));
   const socket = connect(Number(new URL(cluster.registry).port), "127.0.0.1");
   socket.write("\0\0\0\x10not HTTP");

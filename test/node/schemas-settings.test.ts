@@ -1,4 +1,7 @@
-/** The settings of the registry's listener, those with which a node does not start, and which requests it takes. */
+/**
+ * Settings of the schema registry's listener: which prevent a node from starting, and which requests the listener
+ * accepts.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,7 +27,7 @@ const LOCAL = { listeners: "INNER://localhost:9091,OUTER://localhost:9092,CONTRO
 const certificates = (of: string, how = "required") => ({ [`listener.name.${of}.ssl.client.auth`]: how });
 const through = (name: string) => ({ "kontiki.schemas.login.listener": name });
 
-/** @param protocols of the listeners INNER, which is for brokers, and OUTER */
+/** @param protocols the security protocols of the listeners INNER (inter-broker) and OUTER */
 function node(listener: string, protocols = "PLAINTEXT PLAINTEXT", more: Given = {}) {
   const [inner, outer] = protocols.split(" ");
   const given = {
@@ -44,7 +47,7 @@ function node(listener: string, protocols = "PLAINTEXT PLAINTEXT", more: Given =
   return processConfig(readSettings(new Map(Object.entries(given))).settings);
 }
 
-test("it is off unless asked for, and on a node that is no broker", () => {
+test("the listener is disabled by default, and on a node that is not a broker", () => {
   expect(hasRegistry(node(""))).toBe(false);
   expect(hasRegistry(node("8081", undefined, { "process.roles": "controller" }))).toBe(false);
   expect(hasRegistry(node("8081"))).toBe(true);
@@ -83,7 +86,7 @@ test.each<[string, string, Given, string]>([
   ["https://8081", "PLAINTEXT PLAINTEXT", {}, "HTTPS requires a certificate"],
   ["host:8081/registry", "PLAINTEXT PLAINTEXT", {}, "has a path"],
   ["true", "PLAINTEXT PLAINTEXT", {}, "has no port"],
-])("%s with listeners %s and %j stops the start: %s", (text, protocols, more, expected) => {
+])("%s with listeners %s and %j prevents startup: %s", (text, protocols, more, expected) => {
   expect(() => registryConfig(node(text, protocols, more))).toThrow(expected);
 });
 
@@ -104,7 +107,7 @@ test.each<["loopback" | "network" | "tls", Given, boolean]>([
   ["network", { host: "page.example:8081", ...BROWSER }, false],
   ["tls", { host: "balancer.example", ...BROWSER }, true],
   ["tls", { host: "balancer.example", origin: "https://page.example" }, false],
-])("on %s, a request with %j is taken: %s", (where, headers, isTaken) => {
+])("on %s, a request with %j is accepted: %s", (where, headers, isTaken) => {
   const site = { hasTls: where === "tls", isLoopback: where === "loopback", names: ["b1.example.com"] };
   expect(browserRejection(site, { headers }) === null).toBe(isTaken);
 });
@@ -118,6 +121,6 @@ test.each<readonly [string, object | null]>([
     (text) => [basic(text), null] as const,
   ),
   ...["", "Basic", "Bearer ", "Basic /w==", "Digest abc"].map((header) => [header, null] as const),
-])("Authorization header %# is read, or refused", (header, expected) =>
+])("Authorization header %# is parsed or rejected", (header, expected) =>
   expect(readAuthorization(header)).toEqual(expected),
 );

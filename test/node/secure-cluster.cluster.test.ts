@@ -1,4 +1,4 @@
-/** Clusters whose brokers reach each other by a listener that wants clients to prove themselves, with rules of access on. */
+/** Clusters with ACLs enabled, whose inter-broker listener requires client authentication. */
 import { Kafka, logLevel, Partitioners, type SASLOptions } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../src/node/in-process-cluster.js";
@@ -19,7 +19,7 @@ const SASL = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 };
 
-test("brokers replicate, and end transactions, without a login of their own", async () => {
+test("brokers replicate and complete transactions without their own credentials", async () => {
   cluster = await startCluster({ nodes: 3, settings: SASL });
   const kafka = new Kafka({ brokers: [...cluster.bootstrap], sasl: ADMIN, logLevel: logLevel.NOTHING });
   const admin = kafka.admin();

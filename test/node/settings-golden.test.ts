@@ -1,4 +1,7 @@
-/** Settings beside Apache Kafka's own configuration code: which values it takes, as what, and which addresses clients are then told. */
+/**
+ * Compares settings with Apache Kafka's own configuration code: which values are accepted, how they are parsed, and
+ * which addresses are then advertised.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
 import { nodeConfig } from "../../src/node/config.js";
@@ -22,7 +25,7 @@ interface Answer {
   readonly clientsAreTold?: readonly string[];
 }
 
-/** What the vectors' node had besides the setting in question. */
+/** The other settings of the node that produced the vectors. */
 const NODE = {
   "node.id": "1",
   "process.roles": "broker,controller",
@@ -34,7 +37,7 @@ const NODE = {
 
 interface Difference {
   readonly name: string;
-  /** Of the value as Kafka reads it. */
+  /** A predicate on the value as Kafka parses it. */
   readonly where: (value: Value) => boolean;
   readonly why: string;
 }
@@ -42,7 +45,7 @@ interface Difference {
 const always = () => true;
 const SAFETY = "safety that is not built yet stops the start, under this name as under every other";
 
-/** Kafka takes these, and we refuse them or read them otherwise, on purpose. */
+/** Values that Kafka accepts, and that Kontiki deliberately rejects or interprets differently. */
 const DELIBERATE: readonly Difference[] = [
   { name: "authorizer.class.name", where: always, why: "one that cannot run here stops the start" },
   { name: "delegation.token.secret.key", where: always, why: SAFETY },
@@ -69,7 +72,7 @@ function hasTwice(value: Value, part: RegExp): boolean {
   return new Set(parts).size < parts.length;
 }
 
-/** The row that tells why we differ there. */
+/** The entry of DELIBERATE that explains the difference for this result. */
 function reasonFor(answer: Answer): Difference | undefined {
   const name = answer.scope === "file" ? "a file" : answer.name;
   return answer.ok
@@ -96,7 +99,7 @@ function ours(answer: Answer): Outcome {
     const [text = ""] = Object.values(answer.set);
     if (answer.scope === "topic") return topicValue(answer.name, text);
     const { settings } = readSettings(new Map(Object.entries({ ...NODE, ...answer.set })));
-    const config = nodeConfig(settings, "null"); // Kafka leaves the machine's name open there
+    const config = nodeConfig(settings, "null"); // The vectors have "null" where Kafka leaves the host name unresolved.
     const told = config.listeners.map(
       ({ name, advertised }) =>
         `${name}://${advertised.host === "" ? config.machineName : advertised.host}:${advertised.port}`,
@@ -124,7 +127,7 @@ function nodeValue(settings: Settings, name: string): Value {
   return setting === undefined || text === null ? null : typed(setting, text);
 }
 
-/** As the vectors write it: whole numbers that JSON would round are texts. */
+/** Formats a value as the vectors do: integers that JSON would round are strings. */
 function typed(rule: ValueRule, text: string): Value {
   switch (rule.type) {
     case "boolean":
@@ -162,7 +165,10 @@ const WEEK: Readonly<Record<string, number>> = {
   hours: 168,
 };
 
-/** Kafka refuses these two amounts. A node's file takes them on purpose, and they must come to the right number. */
+/**
+ * Kafka rejects these two values with units. Kontiki deliberately accepts them in a node's file, and they must yield
+ * the correct number.
+ */
 function isReadAsAmount(answer: Answer): boolean {
   if (answer.scope !== "node" || answer.ok) return false;
   const [text] = Object.values(answer.set);
@@ -170,12 +176,13 @@ function isReadAsAmount(answer: Answer): boolean {
   return amount !== undefined && ours(answer).value === amount;
 }
 
-test("every answer of Kafka's configuration code, but for the deliberate differences", () => {
+test("every result matches Kafka's configuration code, except for the deliberate differences", () => {
   const others = ANSWERS.filter((answer) => !agrees(answer) && !isReadAsAmount(answer));
   expect(ANSWERS.length).toBeGreaterThan(100);
   expect(others.filter((answer) => reasonFor(answer) === undefined)).toEqual([]);
   const needed = new Set(others.map(reasonFor));
-  expect(DELIBERATE.filter((difference) => !needed.has(difference)).map((difference) => difference.name)).toEqual([]); // no row outlives its difference
+  // Every listed difference must still occur.
+  expect(DELIBERATE.filter((difference) => !needed.has(difference)).map((difference) => difference.name)).toEqual([]);
 });
 
 test("a default passes its own rule and reads as itself", () => {

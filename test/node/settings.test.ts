@@ -1,4 +1,7 @@
-/** A node's settings: a file for Apache Kafka starts, a slip of the finger or an unmet wish for safety does not. */
+/**
+ * A node's settings: a file for Apache Kafka starts a node, but a typo or an unsupported security setting prevents
+ * startup.
+ */
 import { describe, expect, test } from "vitest";
 import { nodeConfig } from "../../src/node/config.js";
 import { readProperties, settingsOfEnvironment } from "../../src/node/properties.js";
@@ -55,7 +58,7 @@ describe("properties", () => {
     ]);
   });
 
-  test("the environment: KAFKA_ names, __ for _, ___ for -, and nothing that is no setting", () => {
+  test("environment variables use KAFKA_ names, with __ for _ and ___ for -, and non-settings are skipped", () => {
     expect(
       environment({
         KAFKA_NODE_ID: "7",
@@ -72,7 +75,7 @@ describe("properties", () => {
     expect(found).toEqual([{ name: "a_b.c-d", value: "x", variable: "KAFKA_A__B_C___D" }]);
   });
 
-  test("a slip in a variable counts, and so does whatever Bitnami's image would take", () => {
+  test("a variable with a typo is treated as a setting, and so is any that Bitnami's image would accept", () => {
     const given = environment({
       KAFKA_AUTO_CREATE_TOPIC_ENABLE: "false",
       KAFKA_CFG_NUM_PARTITIONS: "7",
@@ -124,7 +127,7 @@ describe("properties", () => {
 });
 
 describe("names and values", () => {
-  test("a slip of the finger stops the start and names what was meant", () => {
+  test("a typo prevents startup, and the error suggests the intended name", () => {
     expect(() => read({ "min.insync.replica": "2" })).toThrow("did you mean min.insync.replicas?");
   });
 
@@ -133,21 +136,21 @@ describe("names and values", () => {
     ["sasl.enabled.mechanism", "sasl.enabled.mechanisms"],
     ["authorizer.clas.name", "authorizer.class.name"],
     ["listener.name.plaintext.ssl.trustore.location", "listener.name.plaintext.ssl.truststore.location"],
-  ])("so does one in a setting of security: %s", (typed, meant) => {
+  ])("a typo in a security setting prevents startup: %s", (typed, meant) => {
     expect(() => read({ [typed]: "x" })).toThrow(`${typed}: no such setting; did you mean ${meant}?`);
   });
 
-  test("an unknown name that may ask for safety stops the start, and is not called a feature to come", () => {
+  test("an unknown name that may concern security prevents startup, and is not called a planned feature", () => {
     expect(() => read({ "ssl.some.new.name": "x" })).toThrow("ssl.some.new.name: unknown setting, and ignoring it");
   });
 
-  test("another unknown name is one warning", () => {
+  test("any other unknown name causes one warning", () => {
     expect(read({ "com.example.plugin.colour": "blue" }).warnings).toEqual([
       "com.example.plugin.colour: unknown setting, ignored",
     ]);
   });
 
-  test("every problem is told at once, one a line, passwords hidden", () => {
+  test("all problems are reported together, one per line, with passwords hidden", () => {
     expect(() => read({ "num.partitions": "many", "auto.create.topics.enable": "maybe" })).toThrow(
       /num\.partitions=many: must be a whole number\nauto\.create\.topics\.enable=maybe: must be true or false/,
     );
@@ -160,11 +163,11 @@ describe("names and values", () => {
     { "listener.name.ssl.ssl.engine.factory.class": "com.example.Engine" },
     { "ssl.provider": "BCFIPS" },
     { "create.topic.policy.class.name": "com.example.NoPublicTopics" },
-  ])("a wish for safety that is not met stops the start: %j", (more) => {
+  ])("an unsupported security setting prevents startup: %j", (more) => {
     expect(() => read(more as Readonly<Record<string, string>>)).toThrow("not supported yet");
   });
 
-  test("the same with their harmless values is no wish", () => {
+  test("security settings with harmless values are accepted", () => {
     expect(
       read({
         "ssl.client.auth": "none",
@@ -176,7 +179,7 @@ describe("names and values", () => {
     ).toEqual([]);
   });
 
-  test("a wish for safety in the environment is seen also where its name is no setting by itself; other programs' passwords are none", () => {
+  test("security variables are detected even without an exact setting name, but foreign passwords are not", () => {
     const given = {
       KAFKA_LISTENER_NAME_EXTERNAL_SSL_KEYSTORE_LOCATION: "k",
       KAFKA_AUTHORIZER_CLASS_NAME: "a",
@@ -195,12 +198,12 @@ describe("names and values", () => {
 test.each([
   [{ "max.connections.per.ip": "0" }, "rejects every client"],
   [{ "max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:9" }, null],
-])("settings that contradict each other are refused: %o", (given, wrong) => {
+])("settings that contradict each other are rejected: %o", (given, wrong) => {
   if (wrong === null) expect(() => read(given)).not.toThrow();
   else expect(() => read(given)).toThrow(wrong);
 });
 
-test("compaction lags that cross are told, and stop no node: earlier builds started with them", () => {
+test("inverted compaction lag limits are reported but allowed, because earlier builds started with them", () => {
   const given = { "log.cleaner.min.compaction.lag.ms": "6", "log.cleaner.max.compaction.lag.ms": "5" };
   expect(read(given).warnings).toEqual([
     "log.cleaner.min.compaction.lag.ms (6) must be at most log.cleaner.max.compaction.lag.ms (5)",
@@ -208,7 +211,7 @@ test("compaction lags that cross are told, and stop no node: earlier builds star
 });
 
 describe("settings of one listener", () => {
-  test("go before those of all, and those of one mechanism before both", () => {
+  test("override the global settings, and per-mechanism settings override both", () => {
     const { settings } = read({
       listeners: "PLAINTEXT://:9092,CONTROLLER://:9093,INTERNAL.A://:9094",
       "max.connections": "100",
@@ -241,7 +244,7 @@ describe("settings of one listener", () => {
     expect(() => read({ [name]: value })).toThrow(wrong);
   });
 
-  test("brokers reach each other where they are told to, and contradictions stop the start", () => {
+  test("brokers use the configured inter-broker listener, and contradictions prevent startup", () => {
     const two = {
       listeners: "ONE://:9092,TWO://:9094,CONTROLLER://:9093",
       "listener.security.protocol.map": "ONE:PLAINTEXT,TWO:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -258,16 +261,16 @@ describe("settings of one listener", () => {
   });
 });
 
-describe("what a node is", () => {
+describe("node configuration", () => {
   test.each([
     { "listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT" },
     { listeners: "SSL://:9092,CONTROLLER://:9093" },
     { "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL" },
-  ])("a listener that lacks what its protocol needs is not served in the clear: %j", (more) => {
+  ])("a listener that lacks what its protocol needs does not fall back to plaintext: %j", (more) => {
     expect(() => config(more as Readonly<Record<string, string>>)).toThrow(/certificate/);
   });
 
-  test("a listener whose protocol nobody has told is not served in the clear; the controllers' needs no map", () => {
+  test("a listener without a mapped protocol is rejected, but the controller listener needs no map", () => {
     expect(() => config({ listeners: "SECURE://:9092,CONTROLLER://:9093" })).toThrow("add SECURE:PLAINTEXT");
     expect(() =>
       config({
@@ -284,7 +287,7 @@ describe("what a node is", () => {
     ).toEqual({ host: "", port: 9093 });
   });
 
-  test("required names are asked for", () => {
+  test("missing required settings are reported", () => {
     for (const name of ["node.id", "process.roles", "controller.quorum.voters", "controller.listener.names"])
       expect(() => config({}, [name])).toThrow(`${name} is required`);
   });
@@ -294,7 +297,7 @@ describe("what a node is", () => {
     expect(config({ "node.id": "4", "process.roles": "broker" }).controllerListener).toBeNull();
   });
 
-  test("rules between settings", () => {
+  test("constraints between settings are enforced", () => {
     expect(() => config({ "broker.id": "2" })).toThrow("node.id and broker.id differ");
     expect(() => config({ "controller.quorum.voters": "2@localhost:9093" })).toThrow("add node 1 as id@host:port");
     expect(() => config({ "process.roles": "broker" })).toThrow("process.roles does not include controller");

@@ -1,4 +1,7 @@
-/** The environment as images of Kafka have it: JAAS files, keystores in a folder of secrets, and variables that no setting has. What asks for safety is met, told or refused. */
+/**
+ * The environment conventions of Kafka images: JAAS files, keystores in a secrets directory, and variables that match
+ * no setting. Each security-related variable is honoured, reported or rejected.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -65,11 +68,11 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
 
   const options = { KAFKA_OPTS: `${OPTION}=${jaas} -Dbobs.password=b` };
 
-  test("has sections for listeners, which go before that of all", () => {
+  test("has per-listener sections, which override the global section", () => {
     expect(sasl("OUTSIDE", options).users).toEqual({ carol: "c" });
   });
 
-  test("gives way to the settings, and is named where Kafka would take it", () => {
+  test("is overridden by the settings, with a warning where Kafka would have used the file", () => {
     const text = `${PLAIN} user_dora="d";`;
     expect(sasl("CLIENTS", { ...options, KAFKA_LISTENER_NAME_CLIENTS_PLAIN_SASL_JAAS_CONFIG: text })).toEqual({
       users: { dora: "d" },
@@ -92,7 +95,7 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
     [file("open.conf", `KafkaServer { ${PLAIN} user_a="s3cret"`), /section 1 is not NAME/],
     [file("unfilled.conf", `KafkaServer { ${PLAIN} user_a="\${pw}"; };`), /no -D option defines \$\{pw\}/],
     [file("other.conf", `KafkaClient { ${PLAIN} username="a"; };`), /has no KafkaServer section/],
-  ])("that lets nobody in is told, and stops nothing: %s", (path, why) => {
+  ])("that admits no user causes a warning, but does not prevent startup: %s", (path, why) => {
     const { users, warnings } = sasl("CLIENTS", { KAFKA_OPTS: `${OPTION}=${path}` });
     expect([users, warnings]).toEqual([{}, [expect.stringMatching(why)]]);
     expect(warnings.join()).not.toContain("s3cret");
@@ -109,7 +112,7 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
     }
   });
 
-  test("that cannot be read leaves PLAIN to nobody, where no file at all leaves it to the users of the cluster", () => {
+  test("admits no PLAIN user if it is unreadable, whereas without a file the cluster's users are admitted", () => {
     const usersBy = (more: Texts) => {
       const { settings } = load("CLIENTS", "SASL_SSL", { KAFKA_SASL_ENABLED_MECHANISMS: "PLAIN", ...more });
       return readSaslServing(settings.of("CLIENTS"), "CLIENTS", "SASL_SSL").plainUsers;
@@ -117,12 +120,12 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
     expect([usersBy({ KAFKA_OPTS: `${OPTION}=/none` }), usersBy({})]).toEqual([new Map(), null]);
   });
 
-  test("is of no interest where nobody logs in", () => {
+  test("is ignored if no listener uses SASL", () => {
     expect(load("PLAINTEXT", "PLAINTEXT", { KAFKA_OPTS: `${OPTION}=/none` }).warnings).toEqual([]);
   });
 });
 
-describe("keystores as the images of Apache and Confluent have them", () => {
+describe("keystores in the layout of the Apache and Confluent images", () => {
   file("creds", "secret\n");
   file("kafka.p12", "store");
   const KEYS = {
@@ -143,7 +146,7 @@ describe("keystores as the images of Apache and Confluent have them", () => {
   };
   const at = `${folder}/kafka.p12`;
 
-  test("are found in their folder, and their passwords beside them", () => {
+  test("are found in their directory, with their password files next to them", () => {
     expect(stores("SSL", { ...KEYS, ...TRUSTED }, { "ssl.client.auth": "required" })).toEqual({
       found: [
         ["ssl.key.password", "secret"],
@@ -156,12 +159,12 @@ describe("keystores as the images of Apache and Confluent have them", () => {
     });
   });
 
-  test("are left alone without TLS, and truststores where no client is asked for a certificate", () => {
+  test("are ignored without TLS, and so are truststores if client certificates are not requested", () => {
     expect(stores("PLAINTEXT", KEYS)).toEqual({ found: [], warnings: [] });
     expect(stores("SSL", { ...KEYS, ...TRUSTED }).found.map(([name]) => name)).not.toContain("ssl.truststore.location");
   });
 
-  test("give way to the settings, which is told", () => {
+  test("are overridden by the settings, with a warning", () => {
     expect(stores("SSL", KEYS, { "ssl.keystore.location": "mine.pem" })).toEqual({
       found: [],
       warnings: [
@@ -170,18 +173,18 @@ describe("keystores as the images of Apache and Confluent have them", () => {
     });
   });
 
-  test("that are missing stop the start by the name of the variable", () => {
+  test("that are missing prevent startup with an error that names the variable", () => {
     expect(() => stores("SSL", { ...KEYS, KAFKA_SSL_KEY_CREDENTIALS: "none" })).toThrow(
       /^KAFKA_SSL_KEY_CREDENTIALS: file .*none does not exist; put the file there, or set ssl\.key\.password/,
     );
   });
 });
 
-describe("a variable that no setting has", () => {
+describe("a variable that matches no setting", () => {
   const keys = { KAFKA_SSL_KEYSTORE_LOCATION: "node.pem", KAFKA_SSL_TRUSTSTORE_LOCATION: "ca.pem" };
 
   test.each(["KAFKA_SSL_CLIENT_AUTHENTICATION", "KAFKA_TLS_CLIENT_AUTH"])(
-    "stops the start where clients would come in that it keeps out: %s",
+    "prevents startup if ignoring it would admit clients that it is meant to block: %s",
     (name) => {
       const asking = { ...keys, [name]: "required" };
       expect(() => load("SSL", "SSL", asking)).toThrow(`${name}=required: unknown setting`);
@@ -195,10 +198,10 @@ describe("a variable that no setting has", () => {
     },
   );
 
-  test("stops no node that has run like this, which is told instead", () => {
+  test("causes only a warning on a node that has already run in a cluster", () => {
     const asking = { ...keys, KAFKA_TLS_CLIENT_AUTH: "required", KAFKA_LOG_DIRS: folder };
     expect(() => load("SSL", "SSL", asking)).toThrow("unknown setting, so clients can connect");
-    file("meta.properties", "version=1\nnode.id=1\n"); // it was started, and no cluster began
+    file("meta.properties", "version=1\nnode.id=1\n"); // The node was started before, but never joined a cluster.
     expect(() => load("SSL", "SSL", asking)).toThrow("unknown setting, so clients can connect");
     file("meta.properties", "version=1\nnode.id=1\ncluster.id=JdmkJhH2Pn0wPZObpa7UcQ\n");
     expect(load("SSL", "SSL", asking).warnings).toEqual([
@@ -208,14 +211,14 @@ describe("a variable that no setting has", () => {
     ]);
   });
 
-  test("and is about logins is told once for all, since it may be another program's", () => {
+  test("and concerns authentication is listed in one combined warning, since another program may own it", () => {
     const others = { KAFKA_SASL_USERNAME: "me", KAFKA_SASL_PASSWORD: "s3cret", KAFKA_CLIENT_USERS: "a,b" };
     expect(load("PLAINTEXT", "PLAINTEXT", others).warnings).toEqual([
       "KAFKA_SASL_USERNAME, KAFKA_SASL_PASSWORD, KAFKA_CLIENT_USERS: not a setting, ignored",
     ]);
   });
 
-  test("and is about anything else is no business of a node", () => {
+  test("and concerns anything else is silently ignored", () => {
     const others = [
       "KAFKA_HEAP_OPTS",
       "KAFKA_JMX_OPTS",
@@ -233,7 +236,7 @@ describe("a variable that no setting has", () => {
     expect(load("PLAINTEXT", "PLAINTEXT", given).warnings).toEqual([]);
   });
 
-  test("options of Java that ask for safety are told, with what gives it here", () => {
+  test("security-related Java options cause a warning that names the Kontiki equivalent", () => {
     const options = "-Djavax.net.ssl.trustStore=/t -Djava.security.krb5.conf=/k -Dcom.example=1";
     expect(load("PLAINTEXT", "PLAINTEXT", { KAFKA_OPTS: options }).warnings).toEqual([
       expect.stringMatching(/-Djavax\.net\.ssl\.trustStore .*set ssl\.truststore\.location/),

@@ -1,4 +1,4 @@
-/** A stop that is asked for over HTTP, beside one that a signal asks for. */
+/** Interaction of a shutdown requested over HTTP with a shutdown requested by a signal. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { StopRequests, type NodeShutdown } from "../../src/node/stop-requests.js";
 import { STAYS } from "../../src/controller/coordination/shutdown/controlled-shutdown.js";

@@ -1,4 +1,7 @@
-/** A node's settings where ZooKeeper coordinates the cluster: a broker's file for Apache Kafka 3.9 starts with one line more, and what belongs to a quorum is told apart. */
+/**
+ * A node's settings with ZooKeeper coordination: a broker file for Apache Kafka 3.9 starts with one additional line,
+ * and quorum settings are reported as not applicable.
+ */
 import { describe, expect, test } from "vitest";
 import { processConfig, type ZooKeeperNodeConfig } from "../../src/node/process-config.js";
 import { readProperties } from "../../src/node/properties.js";
@@ -31,7 +34,7 @@ function config(more: Given = {}, without: readonly string[] = []): ZooKeeperNod
 }
 
 describe("a broker on ZooKeeper", () => {
-  test("needs an id, a listener, a folder and the ensemble, and nothing of a quorum", () => {
+  test("needs an id, a listener, a log directory and the ensemble, but no quorum settings", () => {
     expect(read(ON_ZOOKEEPER).warnings).toEqual([]);
     expect(config()).toMatchObject({
       nodeId: 1,
@@ -56,13 +59,13 @@ describe("a broker on ZooKeeper", () => {
     });
   });
 
-  test.each(["zookeeper", "ZooKeeper", "ZOOKEEPER", " Zookeeper "])("is one however %j is written", (written) => {
+  test.each(["zookeeper", "ZooKeeper", "ZOOKEEPER", " Zookeeper "])("is selected by the spelling %j", (written) => {
     const { settings } = read({ ...ON_ZOOKEEPER, "kontiki.coordination": written });
     expect(settings.coordinator).toBe("zookeeper");
     expect(settings.text("kontiki.coordination")).toBe("zookeeper");
   });
 
-  test("its settings are Kafka's", () => {
+  test("uses Kafka's settings", () => {
     const node = config({
       "zookeeper.session.timeout.ms": "6000",
       "zookeeper.max.in.flight.requests": "100",
@@ -72,14 +75,15 @@ describe("a broker on ZooKeeper", () => {
     expect(node.batched).toBe(false);
   });
 
-  test("what is missing is asked for", () => {
+  test("reports missing required settings", () => {
     expect(() => config({}, ["zookeeper.connect"])).toThrow(/^zookeeper\.connect is required: host:port of each/);
     expect(() => config({}, ["broker.id"])).toThrow("node.id is required");
-    expect(() => config({ "broker.id": "-1" })).toThrow("node.id is required"); // Kafka has ZooKeeper give out a number
+    // In Kafka, -1 lets ZooKeeper assign a broker id.
+    expect(() => config({ "broker.id": "-1" })).toThrow("node.id is required");
     expect(() => config({ "zookeeper.connect": "zk1:2181/a,zk2:2181/a" })).toThrow(/^zookeeper\.connect=zk1.*write /);
   });
 
-  test("the file of an Apache Kafka 3.9 broker starts with one line more", () => {
+  test("the file of an Apache Kafka 3.9 broker starts with one additional line", () => {
     const { settings, warnings } = readSettings(readProperties(`${KAFKA_FILE}kontiki.coordination=zookeeper\n`).values);
     expect(processConfig(settings)).toMatchObject({
       coordinator: "zookeeper",
@@ -92,13 +96,13 @@ describe("a broker on ZooKeeper", () => {
   });
 });
 
-describe("where controllers of other brokers reach it", () => {
+describe("the address at which controllers reach the broker", () => {
   const CONTROL = {
     listeners: "PLAINTEXT://b1:9092,CONTROLLER://:9090",
     "control.plane.listener.name": "controller",
   };
 
-  test("at the listener that is named, which is none for clients", () => {
+  test("is the control plane listener, which does not serve clients", () => {
     const node = config(CONTROL);
     expect(node.rpc).toEqual({ listen: { host: "", port: 9090 }, advertised: { host: "", port: 9090 } });
     expect(node.listeners.map((one) => one.name)).toEqual(["PLAINTEXT"]);
@@ -106,7 +110,7 @@ describe("where controllers of other brokers reach it", () => {
     expect(config({ ...CONTROL, ...told }).rpc.advertised).toEqual({ host: "b1.example.com", port: 19_090 });
   });
 
-  test("else beside the listener between brokers, at any port", () => {
+  test("defaults to the host of the inter-broker listener, with an ephemeral port", () => {
     const inner = {
       listeners: "INNER://10.0.0.1:9091,OUTER://0.0.0.0:9092",
       "advertised.listeners": "INNER://b1.internal:9091,OUTER://b1.example.com:9092",
@@ -119,7 +123,7 @@ describe("where controllers of other brokers reach it", () => {
     });
   });
 
-  test("a name without a listener, and the listener between brokers itself, are refused", () => {
+  test("may be neither an undefined listener nor the inter-broker listener", () => {
     expect(() => config({ "control.plane.listener.name": "CONTROL" })).toThrow(
       "control.plane.listener.name: CONTROL is not in listeners: add CONTROL://host:port there",
     );
@@ -130,7 +134,7 @@ describe("where controllers of other brokers reach it", () => {
 });
 
 describe("settings of the other coordinator", () => {
-  test("a quorum beside ZooKeeper is refused in one line, which says what to remove", () => {
+  test("quorum settings combined with ZooKeeper are rejected in one line that says what to remove", () => {
     const refusal = (more: Given): string => {
       try {
         read({ ...ON_ZOOKEEPER, ...more });
@@ -149,11 +153,11 @@ describe("settings of the other coordinator", () => {
     expect(refusal({ "process.roles": "broker", "controller.quorum.voters": "" })).toBe("");
   });
 
-  test("what else speaks of controllers has no meaning there", () => {
+  test("other controller settings are ignored with ZooKeeper", () => {
     const others = {
       "controller.listener.names": "C",
       "metadata.log.dir": "/m",
-      "broker.session.timeout.ms": "9000", // it is zookeeper.session.timeout.ms
+      "broker.session.timeout.ms": "9000", // zookeeper.session.timeout.ms applies instead.
       "broker.heartbeat.interval.ms": "2000",
     };
     expect(read({ ...ON_ZOOKEEPER, ...others }).warnings).toEqual(
@@ -167,19 +171,19 @@ describe("settings of the other coordinator", () => {
     { "zookeeper.ssl.keystore.location": "/k" },
     { "zookeeper.ssl.some.new.name": "x" },
     { "zookeeper.clientCnxnSocket": "org.apache.zookeeper.ClientCnxnSocketNetty" },
-  ] as readonly Given[])("a wish for safety with ZooKeeper stops the start, unless nobody goes there: %j", (more) => {
+  ] as readonly Given[])("a ZooKeeper security setting prevents startup, unless ZooKeeper is not used: %j", (more) => {
     expect(() => read({ ...ON_ZOOKEEPER, ...more })).toThrow(/not supported yet|unknown setting, and ignoring it/);
     const { warnings } = read({ ...IN_A_QUORUM, "zookeeper.connect": "zk:2181", ...more });
     expect(warnings).toHaveLength(2);
     for (const warning of warnings) expect(warning).toMatch(/ignored$/);
   });
 
-  test("values as by default are no such wish", () => {
+  test("ZooKeeper security settings with default values are accepted", () => {
     const harmless = { "zookeeper.set.acl": "false", "zookeeper.ssl.protocol": "TLSv1.2" };
     expect(read({ ...ON_ZOOKEEPER, ...harmless }).warnings).toEqual([]);
   });
 
-  test("a node of a quorum ignores whatever is left of ZooKeeper in its file, slips too", () => {
+  test("a node with a Raft quorum ignores leftover ZooKeeper settings, even misspelt ones", () => {
     const left = {
       "zookeeper.connect": "zk:2181",
       "zookeeper.conect": "zk:2181",
@@ -197,7 +201,7 @@ describe("settings of the other coordinator", () => {
     expect(settings.given().filter(([name]) => name.startsWith("zookeeper."))).toEqual([]);
   });
 
-  test("without a word on who coordinates, both ways are told", () => {
+  test("if the coordination mode is not set, the error explains both options", () => {
     const { "kontiki.coordination": _, ...kafkas } = ON_ZOOKEEPER;
     expect(() => read(kafkas)).toThrow(
       /^zookeeper\.connect=zk1.*: nodes store the metadata themselves.*controller\.quorum\.voters=.*; or keep ZooKeeper with kontiki\.coordination=zookeeper$/,

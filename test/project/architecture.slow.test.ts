@@ -1,4 +1,4 @@
-/** The shape of the source tree, read from the source itself; then that each rule can fail. */
+/** Checks the architecture rules against the source tree, and then that each rule can fail. */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
@@ -25,7 +25,10 @@ import {
 } from "./architecture/rules.js";
 import { source, type Source } from "./architecture/source.js";
 
-/** Where each outside package is imported: one file, or one for each folder that may not see the other. */
+/**
+ * The files that may import each third-party package: one file, or one per directory if those directories may not
+ * import each other.
+ */
 const HOMES: { readonly [name: string]: readonly string[] } = {
   "@grpc/grpc-js": ["src/platform/host/rpc/grpc-dialer.ts", "src/platform/host/rpc/grpc-listener.ts"],
   pino: ["src/platform/host/logging/logger.ts"],
@@ -40,7 +43,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
     "src/controller/coordination/calls/envelope.ts",
   ],
   "node-forge": ["src/platform/host/tls/pkcs12.ts"],
-  preact: ["src/console/page/"], // every component is written in it
+  preact: ["src/console/page/"], // every UI component imports it
   protobufjs: [
     "src/controller/raft/wire.ts",
     "src/broker/server/telemetry/otlp.ts",
@@ -57,7 +60,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
 };
 
 const MOST_LINES = 400;
-/** Longer than they should be, and not to grow: shorten one and lower its number here. */
+/** Files that exceed the length limit and must not grow. After shortening a file, lower its number here. */
 const GROWN: { readonly [path: string]: number } = {};
 
 const root = path.resolve(__dirname, "../..");
@@ -73,8 +76,8 @@ function readSources(folder: string): Source[] {
 describe("the source tree", () => {
   const sources = readSources("src");
 
-  test("is there to be read", () => expect(sources.length).toBeGreaterThan(30));
-  test("has ten folders, of which none may import a later one", () => {
+  test("contains source files", () => expect(sources.length).toBeGreaterThan(30));
+  test("has ten top-level directories, and none imports a later one", () => {
     const folders = fs
       .readdirSync(path.join(root, "src"), { withFileTypes: true })
       .filter((entry) => entry.isDirectory());
@@ -87,21 +90,22 @@ describe("the source tree", () => {
   });
   test("has tools that print nothing", () => expect(checkSilence(sources)).toEqual([]));
   test("imports inward only", () => expect(checkDirections(sources)).toEqual([]));
-  test("knows Kafka's messages in broker/ and in clients only", () => {
+  test("uses Kafka message types only in broker/ and in clients", () => {
     expect(checkSpeakers(sources)).toEqual([]);
     expect(silentSpeakers(sources)).toEqual([]);
   });
   test("has no cycles", () => expect(checkCycles(sources)).toEqual([]));
-  test("takes nothing of Node that reaches the world, outside host/", () => expect(checkModules(sources)).toEqual([]));
-  test("uses no global that reaches the world, outside host/", () => expect(checkGlobals(sources)).toEqual([]));
-  test("recognises built-in values of any context", () => expect(checkInstanceOf(sources)).toEqual([]));
-  test("takes no timer that a test may have faked", () => expect(checkTimers(sources)).toEqual([]));
-  test("makes no markup of text in the page", () => expect(checkMarkup(sources)).toEqual([]));
+  test("imports Node modules with side effects only in host/", () => expect(checkModules(sources)).toEqual([]));
+  test("uses nondeterministic or I/O globals only in host/", () => expect(checkGlobals(sources)).toEqual([]));
+  test("does not use instanceof on built-in classes", () => expect(checkInstanceOf(sources)).toEqual([]));
+  test("uses no global timer that a test could fake", () => expect(checkTimers(sources)).toEqual([]));
+  test("never turns text into markup in the console page", () => expect(checkMarkup(sources)).toEqual([]));
   test("keeps no state at module level, outside host/", () => expect(checkModuleState(sources)).toEqual([]));
-  test("keeps each package behind one file", () => expect(checkPackages(sources, HOMES)).toEqual([]));
-  test("leaves the order of metadata positions and broker epochs to the coordinator that gave them out", () =>
+  test("imports each third-party package only from its designated files", () =>
+    expect(checkPackages(sources, HOMES)).toEqual([]));
+  test("orders metadata positions and broker epochs only in the coordinator that issued them", () =>
     expect(checkOpaque(sources)).toEqual([]));
-  test("starts a broker without our controllers and their quorum, which another coordinator may replace", () => {
+  test("lets a broker start without loading the controller quorum, so the coordinator is replaceable", () => {
     expect(checkReach(sources, "src/node/broker-role.ts", ["controller/quorum", "controller/raft"])).toEqual([]);
     const other = "test/controller/coordination/memory-controller.ts";
     expect(
@@ -111,7 +115,7 @@ describe("the source tree", () => {
       ]),
     ).toEqual([]);
   });
-  test("has files that one can read", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
+  test("keeps files within the length limit", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
   test("wraps comments at 120 columns", () => expect(checkCommentWidths(sources, 120)).toEqual([]));
 });
 
@@ -127,9 +131,7 @@ describe("the rules themselves", () => {
     ["src/node/a.ts", 'import { main } from "../main.js";'],
     ["src/console/server/a.ts", 'import { x } from "../../cli/option-value-parsers.js";'],
     ["src/elsewhere/a.ts", 'import { x } from "../platform/base/assert.js";'],
-  ])("see an import that points outward: %s, %s", (where, text) =>
-    expect(checkDirections(one(text, where))).toHaveLength(1),
-  );
+  ])("detect an outward import: %s, %s", (where, text) => expect(checkDirections(one(text, where))).toHaveLength(1));
 
   test.each([
     [
@@ -138,9 +140,7 @@ describe("the rules themselves", () => {
     ],
     ["src/main.ts", 'import { x } from "./node/node.js";'],
     ["src/broker/server/a.ts", 'import { x } from "../../protocol/wire/frame.js";'],
-  ])("let an import that points inward pass: %s, %s", (where, text) =>
-    expect(checkDirections(one(text, where))).toEqual([]),
-  );
+  ])("allow an inward import: %s, %s", (where, text) => expect(checkDirections(one(text, where))).toEqual([]));
 
   test.each([
     ["src/broker/groups/a.ts", 1],
@@ -152,13 +152,13 @@ describe("the rules themselves", () => {
     ["src/tools/perf/a.ts", 0],
     ["src/tools/backup/a.ts", 1],
     ["src/cli/a.ts", 1],
-  ])("see who knows Kafka's messages: %s", (where, complaints) => {
+  ])("detect a use of Kafka message types: %s", (where, complaints) => {
     const text = 'import type { HeartbeatRequest } from "../protocol/wire/messages/12-heartbeat.js";';
     const path = "../".repeat(where.split("/").length - 2);
     expect(checkSpeakers(one(text.replace("../", path), where))).toHaveLength(complaints);
   });
 
-  test("see a cycle, through any number of files, and one of types too", () => {
+  test("detect a cycle of any length, including a type-only cycle", () => {
     const [a, b, c] = [
       'import { b } from "./b.js";',
       'import { c } from "../log/c.js";',
@@ -193,7 +193,7 @@ describe("the rules themselves", () => {
     'const name = "fs"; require(name);',
     'import { setTimeout } from "node:timers/promises";',
     'export * from "node:process";',
-  ])("see a module that reaches the world: %s", (text) => {
+  ])("detect an import of a Node module with side effects: %s", (text) => {
     expect(checkModules(one(text))).toHaveLength(1);
     expect(checkModules(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
@@ -202,7 +202,7 @@ describe("the rules themselves", () => {
     'import { createHash, timingSafeEqual } from "node:crypto";',
     'import * as zlib from "node:zlib"; zlib.gunzipSync(x); zlib.constants.Z_BEST_SPEED;',
     'import { gzipSync, constants } from "node:zlib";',
-  ])("let pure functions of Node pass: %s", (text) => expect(checkModules(one(text))).toEqual([]));
+  ])("allow pure Node functions: %s", (text) => expect(checkModules(one(text))).toEqual([]));
 
   test.each([
     "setTimeout(() => 1, 5);",
@@ -221,12 +221,12 @@ describe("the rules themselves", () => {
     "const f = { handler: fetch };",
     "new WeakRef(x);",
     "names.sort((a, b) => a.localeCompare(b));",
-  ])("see a global that reaches the world: %s", (text) => {
+  ])("detect a nondeterministic or I/O global: %s", (text) => {
     expect(checkGlobals(one(text))).toHaveLength(1);
     expect(checkGlobals(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
 
-  test("let one file of sim-host/ touch the real world, and no other of it", () => {
+  test("allow only one file of sim-host/ to access the real environment", () => {
     const text = 'import * as fs from "node:fs"; let count = Date.now();';
     expect([
       checkModules(one(text, SIM_OUTSIDE)),
@@ -244,7 +244,7 @@ describe("the rules themselves", () => {
     "clock.setTimeout(f); image.process; const o = { process: 1, Date: 2 };",
     "function f(process: number) { return process + 1; }",
     "class A { console() { return this.fetch; } }",
-  ])("let what only looks like it pass: %s", (text) => expect(checkGlobals(one(text))).toEqual([]));
+  ])("allow code that only resembles a forbidden global: %s", (text) => expect(checkGlobals(one(text))).toEqual([]));
 
   test.each([
     "let count = 0;",
@@ -256,7 +256,7 @@ describe("the rules themselves", () => {
     "const list = [1, 2];",
     "const cache = {};",
     "class A { static instances = 0; }",
-  ])("see state at module level: %s", (text) => {
+  ])("detect module-level state: %s", (text) => {
     expect(checkModuleState(one(text))).toHaveLength(1);
     expect(checkModuleState(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
@@ -269,13 +269,13 @@ describe("the rules themselves", () => {
     "function f() { let x = 0; const seen = new Map(); }",
     "declare const brand: unique symbol;",
     "class A { static readonly most = 4; #own = 0; }",
-  ])("let constants pass: %s", (text) => expect(checkModuleState(one(text))).toEqual([]));
+  ])("allow constants: %s", (text) => expect(checkModuleState(one(text))).toEqual([]));
 
-  test.each(["Error", "RangeError", "Promise", "Uint8Array", "ArrayBuffer", "Map"])("see instanceof %s", (name) =>
+  test.each(["Error", "RangeError", "Promise", "Uint8Array", "ArrayBuffer", "Map"])("detect instanceof %s", (name) =>
     expect(checkInstanceOf(one(`if (x instanceof ${name}) f();`))).toHaveLength(1),
   );
 
-  test("let instanceof of our own classes pass", () =>
+  test("allow instanceof on the project's own classes", () =>
     expect(checkInstanceOf(one('import { LogError } from "./a.js"; x instanceof LogError; y = Error;'))).toEqual([]));
 
   test.each([
@@ -284,22 +284,22 @@ describe("the rules themselves", () => {
     ["process.nextTick(f);", 1],
     ['import { setTimeout } from "node:timers/promises";', 1],
     ['import { setTimeout } from "./real-timers.js"; setTimeout(f, 1); socket.setTimeout(1);', 0],
-  ])("see a timer that may be faked: %s", (text, complaints) =>
+  ])("detect a timer that a test could fake: %s", (text, complaints) =>
     expect(checkTimers(one(text, "src/platform/host/sample.ts"))).toHaveLength(complaints),
   );
 
-  test("let the page use its browser, but neither Node nor code from text", () => {
+  test("allow browser APIs in the page, but not Node APIs or dynamic code evaluation", () => {
     const inPage = (text: string) => checkGlobals(one(text, "src/console/page/sample.tsx"));
     expect(inPage("setTimeout(() => fetch(Date.now().toLocaleString()));")).toEqual([]);
     expect(inPage("eval(process.title); new Function(text);")).toHaveLength(3);
   });
 
   test.each(["cell.innerHTML = text;", "<p dangerouslySetInnerHTML={html} />;", 'h("p", { "innerHTML": text });'])(
-    "see text that becomes markup: %s",
+    "detect text that becomes markup: %s",
     (text) => expect(checkMarkup(one(text, "src/console/page/sample.tsx"))).toHaveLength(1),
   );
 
-  test("see a cycle between components", () => {
+  test("detect a cycle between components", () => {
     const files = [
       source("src/console/page/a.tsx", 'import "./b.js";'),
       source("src/console/page/b.tsx", 'import "./a.js";'),
@@ -307,7 +307,7 @@ describe("the rules themselves", () => {
     expect(checkCycles(files)).toHaveLength(1);
   });
 
-  test("see a package that is not behind its file", () => {
+  test("detect a package import outside its designated file", () => {
     const homes = { pino: ["src/platform/host/logging/logger.ts"] };
     expect(checkPackages(one('import pino from "pino";', "src/platform/host/logging/logger.ts"), homes)).toEqual([]);
     expect(checkPackages(one('import pino from "pino";', "src/platform/host/other.ts"), homes)).toHaveLength(1);
@@ -318,7 +318,7 @@ describe("the rules themselves", () => {
   });
 
   test.each(["a.brokerEpoch < b.brokerEpoch;", "if (image.position >= at) f();", "x > previousBrokerEpoch;"])(
-    "see an order of what is opaque: %s",
+    "detect an ordering comparison of opaque values: %s",
     (text) => {
       expect(checkOpaque(one(text))).toHaveLength(1);
       expect(checkOpaque(one(text, "src/controller/quorum/sample.ts"))).toEqual([]);
@@ -326,11 +326,11 @@ describe("the rules themselves", () => {
   );
 
   test.each(["a.brokerEpoch === b.brokerEpoch;", "if (span.position >= at) f();", "view.epoch > 4;"])(
-    "let what is no such order pass: %s",
+    "allow code that does not order opaque values: %s",
     (text) => expect(checkOpaque(one(text))).toEqual([]),
   );
 
-  test("see what a file loads through others", () => {
+  test("detect transitive imports", () => {
     const files = [
       source(
         "src/node/a.ts",
@@ -342,7 +342,7 @@ describe("the rules themselves", () => {
     expect(checkReach(files, "src/node/a.ts", ["controller/quorum"])).toHaveLength(1);
   });
 
-  test("see a tool that prints", () => {
+  test("detect a tool that prints", () => {
     const text = 'import { environment, printError } from "../../platform/host/process/args-env-stdio.js";';
     expect(checkSilence(one(text, "src/tools/backup/a.ts"))).toHaveLength(1);
     expect(checkSilence(one(text, "src/cli/command-runners/a.ts"))).toEqual([]);
@@ -367,7 +367,7 @@ describe("the rules themselves", () => {
     expect(checkCommentWidths(one(text), 10)).toHaveLength(complaints),
   );
 
-  test("see a file that has grown", () => {
+  test("detect a file that exceeds its length limit", () => {
     const text = "x;\n".repeat(10);
     expect(checkLengths(one(text), 10, {})).toEqual([]);
     expect(checkLengths(one(text), 9, {})).toHaveLength(1);

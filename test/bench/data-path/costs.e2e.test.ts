@@ -19,7 +19,7 @@ interface Result {
 const ROOT = join(__dirname, "../../..");
 const SCRIPT = "test/bench/data-path/cost-counts.mjs";
 const LIMITS_FILE = "test/bench/data-path/cost-limits.json";
-/** `.ci/run` names Node 24 here, whichever version runs the tests. */
+/** `.ci/run` sets this variable to Node 24, whichever version runs the tests. */
 const NODE = process.env["TEST_KONTIKI_COSTS_NODE"] ?? process.execPath;
 /** These counts include Node's own functions, which differ between versions. */
 const WITH_NODE = { major: "24", names: new Set<Name>(["functionsPerRecord", "callsPerRecord"]) };

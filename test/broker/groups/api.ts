@@ -1,6 +1,6 @@
 /**
- * The group APIs as a connection asks them: a request is written and read in its version, goes through its file in `broker/api/`, and its answer can be
- * written in that version too. What comes back is the answer as the API made it.
+ * Calls the group APIs as a connection does: each request is encoded and decoded in its version and passes through its
+ * handler in `broker/api/`. The response must also encode in that version. Calls return the handler's response object.
  */
 import { offsetCommit } from "../../../src/broker/server/api/08-offset-commit.js";
 import { offsetFetch } from "../../../src/broker/server/api/09-offset-fetch.js";
@@ -81,7 +81,7 @@ import { NO_AUDIT, requestContext } from "../server/request-context.js";
 export interface Asking {
   readonly version: number;
   readonly listener?: string;
-  /** The number of the connection that it comes on. */
+  /** The id of the connection that carries the request. */
   readonly connection?: number;
   readonly clientId?: string;
 }
@@ -89,7 +89,7 @@ export interface Asking {
 export class GroupApi {
   authorizer: Authorizer = ALLOW_ALL;
 
-  /** @param services read anew for each request: coordinators come and go */
+  /** @param services called for each request, because coordinators are replaced */
   constructor(readonly services: () => Pick<BrokerServices, "groups" | "coordination" | "world">) {}
 
   readonly offsetCommit = this.#api(offsetCommit, OffsetCommitRequest, OffsetCommitResponse);
@@ -139,10 +139,11 @@ export class GroupApi {
   #api<Q, QIn, R, In>(handler: Handler, request: Message<Q, QIn>, _response: Message<R, In>) {
     return async (body: QIn, asking: Asking): Promise<In> => {
       const bytes = request.toBytes(body, asking.version);
-      const services = { ...this.services(), audit: NO_AUDIT } as unknown as BrokerServices; // all that they use
+      // the handlers use no other service
+      const services = { ...this.services(), audit: NO_AUDIT } as unknown as BrokerServices;
       const context = this.#context(asking);
       const answer = await handler.handle(services, bytes, context);
-      bytes.fill(0xee); // a request's bytes are lent
+      bytes.fill(0xee); // handlers must not retain the request buffer
       handler.reply(answer, context, 1);
       expectKnownErrors(request.key, asking.version, answer.body);
       return answer.body as In; // the handler's own response type, which its interface hides

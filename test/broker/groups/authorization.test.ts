@@ -1,4 +1,4 @@
-/** What a client that may not do everything is told, as Apache Kafka tells it. */
+/** Clients with limited permissions get the same errors as from Apache Kafka. */
 import { expect, test } from "vitest";
 import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Authorizer } from "../../../src/broker/server/authorizer.js";
@@ -6,7 +6,7 @@ import { errorName } from "../../../src/protocol/wire/errors.js";
 import { Consumer, stable } from "./consumer.js";
 import { context, GroupSim, named, TOPIC_IDS } from "./sim.js";
 
-/** Denies what is listed, as "operation type name". */
+/** Denies the listed actions, each written as "operation type name". */
 const denies = (...denied: string[]): Authorizer => ({
   allows: (_who, operation, type, name) => !denied.includes(`${operation} ${type} ${name}`),
   allowsAny: () => true,

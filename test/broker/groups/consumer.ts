@@ -1,4 +1,6 @@
-/** A client's side of the classic protocol: it holds what it was told and sends what its library would. */
+/**
+ * A client of the classic group protocol. It keeps the state from its responses and sends what a client library would.
+ */
 import { expect } from "vitest";
 import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -11,7 +13,7 @@ export interface ConsumerOptions {
   readonly protocols?: readonly { readonly name: string; readonly metadata: Uint8Array }[];
   readonly sessionTimeoutMs?: number;
   readonly rebalanceTimeoutMs?: number;
-  readonly version?: number; // of JoinGroup
+  readonly version?: number; // JoinGroup version
 }
 
 export type Joined = Awaited<ReturnType<GroupSim["api"]["joinGroup"]>>;
@@ -36,7 +38,7 @@ export class Consumer {
     return this.options.instanceId ?? null;
   }
 
-  /** One JoinGroup, as it stands. */
+  /** Sends one JoinGroup request, without retrying. */
   async joinOnce(memberId = this.memberId): Promise<Joined> {
     const { options } = this;
     const answer = await this.sim.api.joinGroup(
@@ -67,7 +69,7 @@ export class Consumer {
     this.members = (answer.members ?? []).map((member) => member.memberId ?? "");
   }
 
-  /** Joins, with a second request where a member id is asked for. */
+  /** Joins, and sends a second request after MEMBER_ID_REQUIRED. */
   async join(): Promise<Joined> {
     const first = await this.joinOnce();
     return named(first) === "MEMBER_ID_REQUIRED" ? await this.joinOnce() : first;
@@ -156,7 +158,7 @@ export class Consumer {
     return errorName(answer.topics?.[0]?.partitions?.[0]?.errorCode ?? -1);
   }
 
-  /** A commit with time to be committed. */
+  /** Commits and lets pending work run. Returns "waits" if there is still no response. */
   async committed(offset: number, options: Parameters<Consumer["commit"]>[1] = {}): Promise<ErrorName | "waits"> {
     return await this.sim.now(this.commit(offset, options));
   }
@@ -190,7 +192,7 @@ export async function fetchOffset(
   return Number(partition.committedOffset);
 }
 
-/** Brings a group to Stable: everybody joins at once, the leader gives each member its own id as assignment. */
+/** Brings a group to Stable: all members join concurrently, and the leader uses each member's id as its assignment. */
 export async function stable(sim: GroupSim, consumers: readonly Consumer[]): Promise<void> {
   const joins = Promise.all(consumers.map((consumer) => consumer.join()));
   await sim.clock.advance(sim.settings["group.initial.rebalance.delay.ms"] ?? 3_000);
@@ -199,7 +201,7 @@ export async function stable(sim: GroupSim, consumers: readonly Consumer[]): Pro
   await assign(sim, consumers);
 }
 
-/** Everybody syncs in the generation they were told of. */
+/** Sends SyncGroup for every member, in the generation from its JoinGroup response. */
 export async function assign(sim: GroupSim, consumers: readonly Consumer[]): Promise<void> {
   const leader = consumers.find((consumer) => consumer.leader);
   expect(leader, "a generation has a leader").toBeDefined();

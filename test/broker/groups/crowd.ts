@@ -38,7 +38,7 @@ export async function commit(
   return named(topics?.[0]?.partitions?.[0] ?? {});
 }
 
-/** A rejected heartbeat is delayed, and no other is. */
+/** Checks that a heartbeat's response is delayed if and only if it is rejected. */
 async function beat(sim: GroupSim, response: Promise<Parameters<typeof named>[0]>): Promise<ErrorName> {
   const isDelayed = (await sim.now(response)) === "waits";
   if (isDelayed) await sim.clock.advance(NO_MEMORY_DELAY_MS);

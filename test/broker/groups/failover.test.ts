@@ -1,4 +1,4 @@
-/** What must not happen when the coordinator changes, or when its log is unwilling. */
+/** Safety of groups when the coordinator changes, or when its log rejects or delays writes. */
 import { describe, expect, test } from "vitest";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
@@ -110,7 +110,7 @@ describe("failover", () => {
     expect(await uncommitted).toBe("NOT_COORDINATOR");
     sim.groups.close();
     sim.make();
-    sim.lead(); // the batch survived, its commit did not
+    sim.lead(); // the batch is still in the log, but uncommitted
     await sim.clock.advance(1_000);
     expect(await fetchOffset(sim, "g")).toBe("COORDINATOR_LOAD_IN_PROGRESS");
     expect(await a.heartbeat(), "a heartbeat meets loading with patience").toBe("NONE");
@@ -155,7 +155,7 @@ describe("zombies", () => {
     await again;
     await assign(sim, [a]);
     expect(await b.committed(6)).toBe("UNKNOWN_MEMBER_ID");
-    b.memberId = a.memberId; // even under a name that is known
+    b.memberId = a.memberId; // even with a known member id
     expect(await b.committed(6)).toBe("ILLEGAL_GENERATION");
     expect(await a.fetch()).toBe(5);
   });
@@ -168,7 +168,7 @@ describe("zombies", () => {
     const inFlight = a.commit(7);
     const reading = sim.api.describeGroups({ groups: ["g"], includeAuthorizedOperations: false }, context(5));
     await sim.clock.settle();
-    sim.partition.endLeadership(); // the log knows; the coordinator has not been told
+    sim.partition.endLeadership(); // the coordinator is not notified
     await sim.clock.settle();
     const late = a.commit(8);
     expect(await sim.now(late)).toBe("NOT_COORDINATOR");
@@ -267,7 +267,7 @@ describe("rejected or slow log writes", () => {
     const a = new Consumer(sim);
     await stable(sim, [a]);
     const assign = async (bytes: number) => {
-      await sim.now(a.join()); // a leader that joins again makes a new generation
+      await sim.now(a.join()); // a leader that rejoins starts a new generation
       const answer = await sim.now(a.sync({ [a.memberId]: "x".repeat(bytes) }));
       return answer === "waits" ? answer : named(answer);
     };

@@ -9,7 +9,10 @@ import type { StreamsSim } from "./streams/sim.js";
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
-/** V8 frees unused bytecode only after several collections. That of earlier test files must not count as groups. */
+/**
+ * V8 frees unused bytecode only after several collections. Bytecode of earlier test files must not count as group
+ * memory.
+ */
 function flushBytecode(): void {
   for (let i = 0; i < 10; i++) collect();
 }

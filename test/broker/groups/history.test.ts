@@ -1,4 +1,4 @@
-/** What a coordinator remembers of rebalances, for each kind of group, and how much. */
+/** The rebalance history that a coordinator keeps for each group type, and its size limits. */
 import { describe, expect, test } from "vitest";
 import {
   BrokerHistory,
@@ -18,7 +18,7 @@ function historyOf(sim: GroupSim) {
   return found.value;
 }
 
-/** The oldest first; one that lasts ends in "…". */
+/** The reasons for each rebalance, oldest first. A rebalance in progress ends in "…". */
 const reasons = (sim: GroupSim) =>
   historyOf(sim)
     .rebalances.toReversed()
@@ -56,7 +56,7 @@ describe("classic groups", () => {
     await sim.api.leaveGroup({ groupId: "g", memberId: "", members }, context(5));
     expect(historyOf(sim).rebalances[0]?.causes[0]?.detail).toBe(`${"x".repeat(200)}…`);
     await sim.clock.advance(5_000);
-    for (let i = 0; i < 12; i++) await a.heartbeat().then(() => sim.clock.advance(5_000)); // it never rejoins
+    for (let i = 0; i < 12; i++) await a.heartbeat().then(() => sim.clock.advance(5_000)); // this member never rejoins
     expect(reasons(sim)).toEqual(["joined joined joined", "session-timeout", "left rebalance-timeout"]);
   });
 

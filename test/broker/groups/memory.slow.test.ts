@@ -11,7 +11,10 @@ const FULL = "COORDINATOR_LOAD_IN_PROGRESS";
 const MIB = 2 ** 20;
 const IN_512_MIB = stateLimitBytes(256 * MIB);
 
-/** Creates groups until they are rejected, then lets a client that holds less enlarge them until that is too. */
+/**
+ * Creates groups until creation is rejected. A client that uses less memory then enlarges them until it is rejected
+ * too.
+ */
 async function fill(sim: GroupSim): Promise<readonly string[]> {
   shareOf(sim).limitBytes = 400_000;
   const ids = range(400).map((i) => `filler ${i}`);

@@ -1,4 +1,4 @@
-/** Offsets and the group APIs, in each version's shape. */
+/** Offsets and the group APIs, in each protocol version. */
 import { describe, expect, test } from "vitest";
 import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
@@ -44,7 +44,7 @@ describe("OffsetCommit", () => {
       const simple = new Consumer(sim, { group: `simple ${i}`, instanceId });
       simple.memberId = memberId;
       expect(await simple.committed(7 + i, { version: i % 2 === 0 ? 9 : 8 })).toBe("NONE");
-      expect(await simple.committed(8 + i)).toBe("NONE"); // it is there now, and empty still
+      expect(await simple.committed(8 + i)).toBe("NONE"); // the group now exists, and is still empty
       expect(await fetchOffset(sim, simple.group)).toBe(8 + i);
     }
   });

@@ -5,7 +5,7 @@ import type { TransactionVerifier } from "../../../src/broker/replication/transa
 import type { Caller } from "../../../src/broker/groups/member.js";
 import { context, type GroupSim } from "./sim.js";
 
-/** What the coordinator of transactions knows of each producer. */
+/** The transaction coordinator's state for each producer. */
 export class TransactionsOf implements TransactionVerifier {
   readonly producers = new Map<string, Producer>();
 
@@ -37,13 +37,13 @@ export interface TransactionalCommit {
 
 export class Producer {
   epoch = 0;
-  /** The group's partition is in its open transaction. */
+  /** Whether the open transaction includes the group's partition. */
   hasGroup = false;
   ending = false;
-  /** How its transaction ends: that is settled before the first marker leaves. */
+  /** The transaction's outcome, which is decided before the first marker is sent. */
   decided: "commit" | "abort" = "commit";
 
-  /** @param rises with a new epoch for each transaction (KIP-890) */
+  /** @param rises whether each transaction bumps the epoch (KIP-890) */
   constructor(
     readonly sim: GroupSim,
     transactions: TransactionsOf,
@@ -92,7 +92,7 @@ export class Producer {
     return await this.sim.now(this.commit(offset, options));
   }
 
-  /** Sends the marker once; the transaction is over when it was taken. */
+  /** Sends the marker once. The transaction ends if the marker is accepted. */
   async end(result: "commit" | "abort"): Promise<ErrorName> {
     this.ending = true;
     this.decided = result;

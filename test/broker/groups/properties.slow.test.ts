@@ -1,11 +1,11 @@
 /**
- * Random commands, random crashes: whatever happens, these invariants hold for what clients were told.
+ * Under random commands and crashes, these invariants hold for all responses to clients.
  *
- *  G1, G5  in a generation whose assignment was given out, each member was given what the leader said, and nobody two things
- *  G2      generations that come with an assignment never go back
- *  G3      a commit is acknowledged only to the current generation's member
- *  G4      what is fetched is the last acknowledged commit, or a later one whose outcome is open; never a spurious -1
- *  G7      a coordinator acknowledges nothing once another leads its partition
+ *  G1, G5  in each generation, a member receives only the assignment that the leader sent for it
+ *  G2      the generations of delivered assignments never decrease
+ *  G3      a commit is acknowledged only to a member of the current generation
+ *  G4      a fetch returns the last acknowledged commit or a later one with unknown outcome, never a spurious -1
+ *  G7      a coordinator acknowledges nothing once another broker leads its partition
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -39,19 +39,19 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   },
 );
 
-/** What clients saw, judged as it comes in. */
+/** Checks each response as the clients receive it. */
 class Oracle {
-  readonly #given = new Map<string, string>(); // generation and member to assignment
-  readonly #plans = new Map<number, Set<string>>(); // generation to what its leaders said, as they said it
+  readonly #given = new Map<string, string>(); // assignment by generation and member
+  readonly #plans = new Map<number, Set<string>>(); // the assignments that leaders sent, by generation
   readonly #owners = new Map<string, number>();
   #generation = 0;
   #acked = -1;
-  readonly #open = new Set<number>(); // commits without a certain outcome
+  readonly #open = new Set<number>(); // commits with unknown outcome
   leadership = 0;
   acks = 0;
   assignments = 0;
 
-  /** @param text unique: no leader says the same twice */
+  /** @param text unique across all assignments that leaders send */
   plan(generation: number, text: string): void {
     const said = this.#plans.get(generation) ?? new Set();
     this.#plans.set(generation, said.add(text));
@@ -85,7 +85,7 @@ class Oracle {
       this.#acked = Math.max(this.#acked, offset);
       return;
     }
-    // Only what the coordinator decided before it wrote is certain not to be in the log.
+    // Only errors that the coordinator returns before writing guarantee that the commit is not in the log.
     const certain: readonly ErrorName[] = [
       "UNKNOWN_MEMBER_ID",
       "ILLEGAL_GENERATION",
@@ -100,12 +100,12 @@ class Oracle {
     return this.#acked;
   }
 
-  /** @param floor what was acknowledged when the question was put */
+  /** @param floor the last acknowledged offset when the fetch was sent */
   fetched(offset: number, floor: number): void {
     expect(offset, "G4: never below the last acknowledged commit").toBeGreaterThanOrEqual(floor);
     if (offset > this.#acked) {
       expect(this.#open.has(offset), "G4: what is above it was sent by somebody").toBe(true);
-      this.#acked = offset; // it was read: it must stay
+      this.#acked = offset; // an offset that was read must not be lost
     }
   }
 }
@@ -125,7 +125,7 @@ async function run(commands: readonly Command[]): Promise<Oracle> {
     const memberId = consumer.memberId;
     const copy = new Consumer(sim, consumer.options);
     later(copy.joinOnce(memberId), (answer: Joined) => {
-      if (consumer.memberId === memberId) consumer.take(answer); // an answer to an older question is not heard
+      if (consumer.memberId === memberId) consumer.take(answer); // ignores responses for an earlier member id
       const error = named(answer);
       if (
         (error === "MEMBER_ID_REQUIRED" || error === "UNKNOWN_MEMBER_ID" || error === "FENCED_INSTANCE_ID") &&
@@ -209,7 +209,7 @@ async function run(commands: readonly Command[]): Promise<Oracle> {
   sim.partition.auto = true;
   sim.partition.refuse = null;
   sim.partition.commit();
-  await sim.clock.advance(400_000); // every wait has an end
+  await sim.clock.advance(400_000); // lets every timeout expire
   expect(await sim.now(Promise.all(asked).then(() => "answered")), "every request has an answer").toBe("answered");
   if (broken.length > 0) throw broken[0];
   checkLog(sim);
@@ -224,7 +224,7 @@ async function run(commands: readonly Command[]): Promise<Oracle> {
   return oracle;
 }
 
-/** What a group is to the world, at rest. */
+/** Returns the group's state as clients see it: its description and committed offset. */
 async function picture(sim: GroupSim): Promise<unknown> {
   const described = await sim.now(
     sim.api.describeGroups({ groups: ["g"], includeAuthorizedOperations: false }, context(5)),
@@ -232,7 +232,7 @@ async function picture(sim: GroupSim): Promise<unknown> {
   return [described === "waits" ? described : described.groups?.[0], await fetchOffset(sim, "g")];
 }
 
-/** Generations in the log rise; each record can be read. */
+/** Checks that every record in the log decodes and that generations increase. */
 function checkLog(sim: GroupSim): void {
   let generation = 0;
   for (const batch of sim.partition.batches) {
@@ -245,7 +245,10 @@ function checkLog(sim: GroupSim): void {
   }
 }
 
-/** Commands that lead somewhere: between them everybody's next step, so that rebalances complete often. */
+/**
+ * Random commands, interleaved with rounds in which every member takes its next step, so that rebalances often
+ * complete.
+ */
 const story = fc
   .array(
     fc.oneof(

@@ -1,4 +1,4 @@
-/** Whole rebalances, as clients live through them. */
+/** Complete rebalances, from the clients' point of view. */
 import { describe, expect, test } from "vitest";
 import { assign, Consumer, stable, state } from "./consumer.js";
 import { GroupSim, named, subscription } from "./sim.js";
@@ -29,7 +29,7 @@ describe("eager, three members", () => {
     expect(await a.heartbeat()).toBe("REBALANCE_IN_PROGRESS");
     const joins = Promise.all([a.join(), b.join()]);
     await sim.clock.settle();
-    await joins; // without waiting for any timeout: nobody is missing
+    await joins; // completes without a timeout, because all members have rejoined
     await assign(sim, [a, b]);
     expect([a.generation, b.generation]).toEqual([2, 2]);
     expect(a.members).toEqual([a.memberId, b.memberId]);
@@ -83,7 +83,7 @@ describe("eager, three members", () => {
   });
 });
 
-test("cooperative: owned partitions are opaque to the coordinator, and the second rebalance follows immediately", async () => {
+test("cooperative: owned partitions are opaque to the coordinator; the second rebalance starts immediately", async () => {
   const sim = await GroupSim.started();
   const owned = (text: string) => [
     { name: "cooperative-sticky", metadata: Buffer.concat([subscription("t"), Buffer.from(text)]) },
@@ -102,7 +102,7 @@ test("cooperative: owned partitions are opaque to the coordinator, and the secon
   await joinsB;
   expect(Buffer.from(first.members?.[0]?.metadata ?? []).toString("latin1")).toContain("owns 0 1 2");
   await assign(sim, [revoking, b]);
-  // The second round: the member that gave something up joins again with what it owns now.
+  // Second rebalance: the member that revoked partitions rejoins with the partitions that it still owns.
   const smaller = new Consumer(sim, { protocols: owned("owns 0 1") });
   smaller.memberId = a.memberId;
   const rejoin = smaller.joinOnce();
@@ -129,7 +129,7 @@ test("a static member restarts within its session: no rebalance, the same assign
   expect(await a.heartbeat()).toBe("NONE");
   expect(await b.heartbeat()).toBe("FENCED_INSTANCE_ID");
   expect(await b.committed(1)).toBe("FENCED_INSTANCE_ID");
-  // The new id survives a change of coordinators.
+  // The new member id survives a coordinator failover.
   await sim.failover();
   expect(await restarted.heartbeat()).toBe("NONE");
   expect(await b.heartbeat()).toBe("FENCED_INSTANCE_ID");

@@ -1,4 +1,4 @@
-/** Records of the offsets topic, byte for byte as Kafka writes them. */
+/** Records of the offsets topic match Kafka's byte for byte. */
 import { describe, expect, test } from "vitest";
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { NO_ASSIGNMENT } from "../../../src/broker/groups/consumer/group.js";
@@ -213,7 +213,7 @@ test("Kafka's consumer group records load in any order that compaction can leave
     for (const { key, value } of readRecords(log.subarray(span.position, span.position + span.bytes)))
       if (key !== null && value !== null && [3, 5, 6, 7, 8].includes(Buffer.from(key).readInt16BE(0)))
         written.push({ key: Buffer.from(key), value: Buffer.from(value) });
-  const first = written.slice(0, 5); // of the group with its member
+  const first = written.slice(0, 5); // the records that describe the group and its member
   expect(first.map(({ key }) => Buffer.from(key).readInt16BE(0)).sort()).toEqual([3, 5, 6, 7, 8]);
   for (const order of [first, [...first].reverse(), [...first.slice(2), ...first.slice(0, 2)]]) {
     const shard = new GroupCoordinatorShard(

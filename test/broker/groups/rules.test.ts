@@ -1,4 +1,4 @@
-/** One rule of the classic protocol a row, decided without any driver. */
+/** One test per rule of the classic protocol, run against the state machine without a driver. */
 import { inspect } from "node:util";
 import { describe, expect, test } from "vitest";
 import { checkCommit, checkOffsetDelete } from "../../../src/broker/groups/classic/committed-offset-rules.js";
@@ -53,7 +53,7 @@ function writeIn(effects: readonly Effect[]): Write {
   return write;
 }
 
-/** The log takes the record. It is not committed yet. */
+/** Simulates that the log appends the record but has not committed it yet. */
 function append(group: Group, effects: readonly Effect[], nowMs: number): Write {
   const write = writeIn(effects);
   replay(group, write.value);
@@ -69,7 +69,7 @@ const joined = (effects: readonly Effect[], to: number) =>
   effects.find((effect) => effect.do === "respond" && effect.to === to && effect.response.api === "join") as
     { readonly response: JoinResponse } | undefined;
 
-/** m1 (leader) and m2, dynamic, in generation 1; at 3000 ms. */
+/** A group of two dynamic members, m1 (leader) and m2, in generation 1 at 3000 ms. */
 function twoMembers(state: "CompletingRebalance" | "Stable" = "Stable"): Group {
   const group = newGroup("g");
   did(group, 0, (turn) => join(group, ask({ waiter: 1 }), turn));
@@ -303,7 +303,7 @@ describe("static members (KIP-345)", () => {
       { leader: "m1", skipAssignment: false },
       [],
     ],
-  ])("a leader that comes back: %s (KIP-814)", (_, maySkipAssignment, told, members) => {
+  ])("a leader that rejoins: %s (KIP-814)", (_, maySkipAssignment, told, members) => {
     const group = newGroup("g");
     did(group, 0, (turn) => join(group, ask({ waiter: 1, instanceId: "i" }), turn));
     did(group, 0, (turn) => join(group, ask({ waiter: 2 }), turn));

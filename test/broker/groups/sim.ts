@@ -1,4 +1,4 @@
-/** One partition of the offsets topic and whoever coordinates it, behind the group APIs. */
+/** Simulates one partition of the offsets topic and its coordinator, accessed through the group APIs. */
 import { epoch, nodeId, uuid, type Epoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { GroupCoordinator } from "../../../src/broker/groups/coordinator.js";
@@ -73,7 +73,7 @@ export class GroupSim {
   readonly admin: unknown[] = [];
   adminError: ErrorName = "NONE";
   featureLevel = 2;
-  /** What groups have set for themselves. */
+  /** Group-level config overrides. */
   readonly groupSettings = new Map<string, ReadonlyMap<string, string>>();
   readonly halts: readonly unknown[] = this.clock.simulation.halts;
   leased = true;
@@ -89,7 +89,7 @@ export class GroupSim {
   #listener: ((partition: number, leadership: { readonly epoch: Epoch } | null) => void) | null = null;
   #images: ImageListener[] = [];
   #log: LeaderLog | null = null;
-  /** Of every partition, in the metadata. */
+  /** The leader of every partition, according to the metadata. */
   #leader = nodeId(1);
   #seen = { topics: "", position: 0n };
 
@@ -103,7 +103,7 @@ export class GroupSim {
     return sim;
   }
 
-  /** A fresh process: nothing is remembered but the partition. */
+  /** Starts a new coordinator process. Only the partition survives. */
   make(): void {
     this.#images = [];
     this.#leader = nodeId(1);
@@ -116,7 +116,7 @@ export class GroupSim {
     });
   }
 
-  /** What people were told: message and detail. */
+  /** The logged warnings, each with message and detail. */
   get warnings(): readonly string[] {
     return this.clock.simulation.trace.lines().flatMap(({ text }) => {
       const [, message = "", fields] = /^warn (.*?) (\{.*\})$/.exec(text) ?? [];
@@ -138,7 +138,7 @@ export class GroupSim {
     this.#listener?.(0, null);
   }
 
-  /** The broker dies; another takes over with what is committed, and with the uncommitted below `keep`. */
+  /** Kills the broker. Its successor keeps the committed batches, and the uncommitted batches below offset `keep`. */
   async failover(keep = 0): Promise<void> {
     this.resign();
     this.groups.close();
@@ -148,7 +148,7 @@ export class GroupSim {
     await this.clock.advance(50);
   }
 
-  /** A marker, as the coordinator of transactions sends it to the partition's leader. */
+  /** Sends a transaction marker to the partition's leader, as the transaction coordinator does. */
   async endTransaction(end: TransactionEnd): Promise<ErrorName> {
     return (await this.#endTransaction?.(0, end)) ?? "NOT_LEADER_OR_FOLLOWER";
   }
@@ -177,7 +177,7 @@ export class GroupSim {
     };
   }
 
-  /** Moves on when a test has changed the topics. */
+  /** The metadata position, which advances whenever a test changes the topics. */
   #position(): bigint {
     const topics = this.topics.map(({ id, partitions }) => `${id} ${partitions}`).join();
     if (topics !== this.#seen.topics) this.#seen = { topics, position: this.#seen.position + 1n };
@@ -251,10 +251,10 @@ export class GroupSim {
           results: [{ error: sim.adminError, message: null, name: "" }],
         });
       },
-    } as unknown as Coordination; // coordinators use no more of it
+    } as unknown as Coordination; // coordinators use no other member
   }
 
-  /** Lets what can happen happen, then says whether it did. */
+  /** Runs all pending work, then returns the promise's value, or "waits" if it is still pending. */
   async now<T>(promise: Promise<T>): Promise<T | "waits"> {
     let answer: T | "waits" = "waits";
     void promise.then((value) => (answer = value));
@@ -268,7 +268,7 @@ export const context = (version: number): Asking => ({ version });
 export const named = (answer: { readonly errorCode?: number | undefined }): ErrorName =>
   errorName(answer.errorCode ?? 0);
 
-/** A subscription as consumers send it, version 0. */
+/** Encodes a consumer subscription in version 0. */
 export function subscription(...topics: string[]): Uint8Array {
   const parts = [Buffer.from([0, 0, 0, 0, 0, topics.length])];
   for (const topic of topics) parts.push(Buffer.from([0, topic.length]), Buffer.from(topic));

@@ -1,4 +1,4 @@
-/** Work on all groups of a coordinator yields. */
+/** Operations that visit all groups of a coordinator yield to the event loop. */
 import { expect, test } from "vitest";
 import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";
 import { SLICE_STEPS } from "../../../src/platform/world/time-slices.js";
@@ -17,7 +17,7 @@ async function crowded(groups: number, partitions: number, settings: { readonly 
   return { sim, ids };
 }
 
-/** A coordinator appends what it has written in one turn as one batch. */
+/** A coordinator appends all records of one event loop turn as one batch. */
 function batchSizes(sim: GroupSim, from: number): readonly number[] {
   return sim.partition.batches.filter(({ base }) => base >= from).map(({ base, last }) => last - base + 1);
 }

@@ -1,4 +1,4 @@
-/** Records as a coordinator reads them, made of a key and a value. */
+/** Builds records from a key and a value, in the form that a coordinator reads. */
 import { decodeGroupRecord, type GroupRecord } from "../../../src/broker/groups/group-records.js";
 import { OffsetRecords, type OffsetRecord } from "../../../src/broker/groups/offset-record-parser.js";
 import { StoredRecord } from "../../../src/broker/shards/coordinator-shard.js";

@@ -1,6 +1,6 @@
 /**
- * Plain commits, commits in transactions, markers, deletions and failovers in any order: what a client reads is always what the log says, read in the
- * plainest way, and what was acknowledged is in it.
+ * Plain commits, transactional commits, markers, deletions and failovers in random order. Clients always read what a
+ * naive replay of the log yields, and the log contains every acknowledged write.
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -47,13 +47,16 @@ interface Written {
   readonly producerId: bigint | null;
 }
 
-/** Of one partition: the newest offset that counts, and whether an open transaction may change it. */
+/** A partition's newest visible offset, and whether no open transaction can change it. */
 interface Standing {
   readonly offset: number;
   readonly stable: boolean;
 }
 
-/** What the log says: the record with the highest offset wins, if its transaction has committed and no tombstone came after it. */
+/**
+ * Replays the log: the record with the highest offset wins, if its transaction has committed and no tombstone follows
+ * it.
+ */
 function readLog(sim: GroupSim): { readonly standings: readonly Standing[]; readonly values: ReadonlySet<number> } {
   const written: Written[] = [];
   const ends: { readonly at: number; readonly producerId: bigint; readonly commit: boolean }[] = [];
@@ -130,14 +133,14 @@ async function run(commands: readonly Command[], count: Count): Promise<void> {
         break;
       case "commit in transaction": {
         const producer = producers[one.who] as Producer;
-        if (producer.ending) break; // no client goes on before its EndTxn is answered
+        if (producer.ending) break; // a client waits for its EndTxn response
         if (!producer.rises) producer.hasGroup = true;
         asked.push(acknowledge(++offset, producer.commit(offset, { partition: one.partition }), "inTransaction"));
         break;
       }
       case "end": {
         const producer = producers[one.who] as Producer;
-        if (producer.ending && producer.decided !== one.result) break; // what was decided stays
+        if (producer.ending && producer.decided !== one.result) break; // a decided outcome cannot change
         if (!producer.hasGroup) break;
         asked.push(producer.end(one.result).then((error) => void (count.ended += error === "NONE" ? 1 : 0)));
         break;

@@ -1,4 +1,4 @@
-/** Offsets that a producer commits in its transaction: they count when it commits, wherever the group's coordinator is by then. */
+/** Transactional offset commits take effect when the transaction commits, even if the group's coordinator has moved. */
 import { describe, expect, test } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
@@ -55,7 +55,7 @@ describe("offsets in a transaction", () => {
   test("are not aborted by a deposed coordinator that lacks the last marker or generation", async () => {
     const { sim, producer } = await started();
     expect(await producer.committed(10)).toBe("NONE");
-    producer.epoch++; // the marker went to the successor
+    producer.epoch++; // the marker was sent to the new coordinator
     producer.hasGroup = false;
     const member = { memberId: "m", instanceId: null, generation: 3 };
     const errors = async () => [await producer.committed(11), await producer.committed(11, { member })];
@@ -69,7 +69,7 @@ describe("offsets in a transaction", () => {
     await producer.committed(10);
     await sim.failover();
     expect(await ask(sim)).toEqual([-1, "UNSTABLE_OFFSET_COMMIT"]);
-    expect(await producer.committed(11)).toBe("NONE"); // open already: nobody is asked
+    expect(await producer.committed(11)).toBe("NONE"); // the transaction is already open: no verification
     expect(await sim.now(producer.end("commit"))).toBe("NONE");
     await sim.failover();
     expect(await ask(sim)).toEqual([11, 11]);
@@ -131,11 +131,11 @@ describe("TxnOffsetCommit", () => {
     expect(await as({ memberId: "stranger" })).toBe("UNKNOWN_MEMBER_ID");
     expect(await as({ instanceId: "stranger" })).toBe("UNKNOWN_MEMBER_ID");
     expect(await producer.committed(1, { version: 2 })).toBe("NONE");
-    expect(await producer.committed(1)).toBe("NONE"); // a client that does not know its group's metadata
+    expect(await producer.committed(1)).toBe("NONE"); // a client without group metadata
     expect(await producer.committed(1, { group: "none", member: { memberId, instanceId: null, generation } })).toBe(
       "ILLEGAL_GENERATION",
     );
-    const other = new Consumer(sim).join(); // the group rebalances: the generation that ends may still commit
+    const other = new Consumer(sim).join(); // during a rebalance, the old generation may still commit
     await sim.clock.settle();
     expect(await as({})).toBe("NONE");
     void other;
@@ -195,7 +195,8 @@ describe("markers", () => {
     sim.resign();
     expect(await producer.end("commit")).toBe("NOT_LEADER_OR_FOLLOWER");
     sim.partition.auto = false;
-    sim.partition.take(sim.partition.batches[0]?.bytes.slice() ?? Buffer.alloc(0)); // not committed yet: loading waits for it
+    // loading waits for this uncommitted batch
+    sim.partition.take(sim.partition.batches[0]?.bytes.slice() ?? Buffer.alloc(0));
     sim.lead();
     await sim.clock.advance(50);
     expect(await producer.end("commit")).toBe("COORDINATOR_LOAD_IN_PROGRESS");
@@ -216,7 +217,7 @@ describe("markers", () => {
     await sim.failover();
     expect(await fetchOffset(sim, "g")).toBe("COORDINATOR_LOAD_IN_PROGRESS");
     expect(await sim.now(producer.end("commit"))).toBe("NONE");
-    sim.partition.damaged = false; // the next leader's copy is whole
+    sim.partition.damaged = false; // the next leader's replica is intact
     await sim.failover();
     expect(await ask(sim)).toEqual([5, 5]);
   });
@@ -272,7 +273,8 @@ describe("while a transaction is open", () => {
     await producer.committed(6);
     sim.resign();
     sim.partition.auto = false;
-    sim.partition.take(sim.partition.batches[0]?.bytes.slice() ?? Buffer.alloc(0)); // not committed yet: loading waits for it
+    // loading waits for this uncommitted batch
+    sim.partition.take(sim.partition.batches[0]?.bytes.slice() ?? Buffer.alloc(0));
     sim.lead();
     await sim.clock.advance(50);
     sim.deleteTopic("t");
@@ -280,7 +282,7 @@ describe("while a transaction is open", () => {
     sim.partition.commit();
     await sim.clock.settle();
     expect(await sim.now(producer.end("commit"))).toBe("NONE");
-    sim.topics.push({ name: "t", id: TOPIC_IDS.offsets, partitions: 3 }); // another one of that name
+    sim.topics.push({ name: "t", id: TOPIC_IDS.offsets, partitions: 3 }); // a new topic with the same name
     expect(await ask(sim)).toEqual([-1, -1]);
   });
 
@@ -304,7 +306,7 @@ describe("while a transaction is open", () => {
     expect(await sim.now(producer.end("commit"))).toBe("NONE");
     sim.topics = [
       ...sim.topics.filter(({ name }) => name !== "t"),
-      { name: "t", id: TOPIC_IDS.offsets, partitions: 3 }, // another topic of that name
+      { name: "t", id: TOPIC_IDS.offsets, partitions: 3 }, // a new topic with the same name
     ];
     const seen = [await plain.fetch(), await plain.fetch({ partition: 1 }), await plain.fetch({ topic: "u" })];
     expect(seen).toEqual([-1, -1, what === "group" ? -1 : 3]);

@@ -1,4 +1,6 @@
-/** Time that moves when the test says so, in Worlds from a seed, and a partition whose high watermark and leaders the test decides. */
+/**
+ * A clock that the test advances, seeded Worlds, and a partition whose high watermark and leaders the test controls.
+ */
 import { epoch, offset, type Offset } from "../../../src/platform/base/branded-id-types.js";
 import { OFFSETS_TOPIC } from "../../../src/broker/groups/offsets-topic.js";
 import { ProducerStateManager } from "../../../src/broker/log/producers/producer-state-manager.js";
@@ -14,14 +16,14 @@ import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { decideBatch } from "../../../src/broker/log/producers/sequence-and-epoch-checks.js";
 
-/** More than a chain of yields takes, and less than anything that a coordinator waits for. */
+/** Longer than a chain of yields, and shorter than any coordinator timeout. */
 const MOMENT_MS = 1;
 
 export class SimTime {
   readonly simulation = new Simulation({ seed: "groups", text: true, logLevel: "warn" });
   #processes = 0;
 
-  /** Everything that can happen without waiting. */
+  /** Runs all work that does not wait for a timer. */
   async settle(): Promise<void> {
     await this.advance(0);
   }
@@ -30,26 +32,26 @@ export class SimTime {
     await this.simulation.run(this.simulation.nowMs + ms + MOMENT_MS);
   }
 
-  /** A World of a new process. Those before it live on, so that a broker that was replaced can still speak. */
+  /** Returns the World of a new process. Earlier processes keep running, so a deposed broker can still respond. */
   world(): SimWorld {
     return this.simulation.machine(`broker ${++this.#processes}`).start().world({ role: "broker" });
   }
 }
 
-/** What outlives coordinators: batches, and how far they are committed. */
+/** The state that outlives coordinators: the batches and the high watermark. */
 export class Partition {
   readonly batches: { readonly base: number; readonly last: number; readonly bytes: Uint8Array }[] = [];
   highWatermark = 0;
   epoch = 0;
-  /** Appends are refused with it. */
+  /** If set, appends are rejected with this error. */
   refuse: ErrorName | null = null;
-  /** What is not committed has not reached the file either: it cannot be read. */
+  /** If true, uncommitted batches are not yet written to the segment file and cannot be read. */
   unwritten = false;
-  /** The disk has changed what it holds. */
+  /** Simulates corruption on disk. */
   damaged = false;
-  /** Commits at once, or waits for `commit()`. */
+  /** If true, appends commit immediately. Otherwise they wait for `commit()`. */
   auto = true;
-  /** The coordinator of transactions. */
+  /** Stands in for the transaction coordinator. */
   verifier: TransactionVerifier = { verify: () => Promise.resolve("NONE") };
   #producers = new ProducerStateManager();
   #leadership: {
@@ -73,7 +75,7 @@ export class Partition {
     }
   }
 
-  /** The log has waited for its followers for a day. */
+  /** Times out all waits for replication, as the log does after a day. */
   tireOfWaiting(): void {
     for (const wait of this.#leadership?.waits.splice(0) ?? []) wait.done(false);
   }
@@ -86,13 +88,13 @@ export class Partition {
     for (const wait of leadership.waits.splice(0)) wait.done(false);
   }
 
-  /** Uncommitted batches from this offset on are lost in the change of leaders. */
+  /** Drops the uncommitted batches from this offset on, as a leader change can. */
   lose(from: number): void {
     const at = Math.max(from, this.highWatermark);
     while ((this.batches.at(-1)?.last ?? -1) >= at) this.batches.pop();
   }
 
-  /** Appends whatever it is given. */
+  /** Appends a batch without validation. */
   take(batch: Uint8Array): { readonly base: number; readonly last: number } {
     const base = this.end;
     stampBase(batch, 0, { offset: base, epoch: this.epoch });

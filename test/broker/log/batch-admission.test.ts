@@ -106,7 +106,7 @@ test("a duplicate gets the offsets and the timestamp of the original", () => {
   expect(decide({ known, baseSequence: 3 })).toEqual({ kind: "duplicate", base: 0, last: 0, timestampMs: 9 });
 });
 
-test("a retry is a precaution only if no rejection is remembered", () => {
+test("a retry is marked as a precaution only if no rejection of the producer is on record", () => {
   expect(decide({ isNewLeader: true })).toMatchObject({ isPrecaution: true });
   expect(decide({ isNewLeader: true, rejected: 4 })).toMatchObject({ isPrecaution: false });
 });

@@ -1,4 +1,7 @@
-/** The mark that allows gaps covers the batches that a follower has copied from a compacted log, however its process ends. */
+/**
+ * The mark that permits offset gaps covers all batches that a follower has copied from a compacted log, however the
+ * process ends.
+ */
 import { expect, test } from "vitest";
 import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
@@ -69,11 +72,14 @@ test("a gap above the high watermark of a restarted leader survives a power loss
 test.each([
   { highWatermark: 6, end: 6 },
   { highWatermark: 7, end: 1 },
-])("recovery drops a last batch after a gap only if committed ones are missing: %j", async ({ highWatermark, end }) => {
-  const { sim, machine, start } = await copied(WITH_GAP, highWatermark);
-  machine.crash();
-  expect((await sim.drive(start)).end).toBe(end);
-});
+])(
+  "recovery drops a last batch after a gap only if committed batches are missing: %j",
+  async ({ highWatermark, end }) => {
+    const { sim, machine, start } = await copied(WITH_GAP, highWatermark);
+    machine.crash();
+    expect((await sim.drive(start)).end).toBe(end);
+  },
+);
 
 test.each([
   { after: "a gap", base: 5 },

@@ -72,6 +72,6 @@ test("a repair that begins after the log was emptied does not roll the empty seg
     yield await Promise.resolve(new Uint8Array(0));
   };
   await expect(log.repair.splice(0, source)).rejects.toMatchObject({ code: "closed" });
-  log.repair.parts.appender.roll(); // as if it had waited for the truncation
+  log.repair.parts.appender.roll(); // simulates a repair that waited for the truncation
   expect(log.segments.map(({ base }) => base)).toEqual([0]);
 });

@@ -1,10 +1,13 @@
-/** Opening a log while the process can open no file more: it is tried again, and must then be as good as if nothing had been in the way. */
+/**
+ * Opening a log fails when the process has no free file descriptor. The retry must give the same guarantees as a
+ * successful first attempt.
+ */
 import { expect, test } from "vitest";
 import { DiskFault } from "../../../src/platform/world/disk.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { Incarnation, append, openLog, synced } from "./world.js";
 
-/** No descriptor for the next such file. */
+/** Fails the next open of a matching file for lack of file descriptors. */
 function refuseOnce({ view }: Incarnation, which: RegExp): void {
   const open = view.open.bind(view);
   let refused = false;
@@ -25,7 +28,7 @@ test("a new log that had to wait for a file descriptor survives a power loss", a
   append(log);
   await synced(log);
   life.kill();
-  disk.powerLoss(() => 0); // what is durable, and nothing else
+  disk.powerLoss(() => 0); // keeps only synced data
   const next = await openLog(await new Incarnation(disk).open());
   expect([next.end, next.recovery.lostBelowDurable]).toEqual([1, false]);
 });

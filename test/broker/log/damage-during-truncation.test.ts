@@ -1,4 +1,7 @@
-/** A truncation marks the corruption that it meets, whenever that has appeared, and never fails because of it. */
+/**
+ * A truncation marks any corruption that it encounters, regardless of when the corruption appeared, and never fails
+ * because of it.
+ */
 import { afterEach, expect, test } from "vitest";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { replaceByCopy } from "../../../src/broker/log/files/hard-link-to-copy.js";
@@ -58,14 +61,17 @@ test.each(Object.entries(DAMAGES))("corruption after the verification stops the 
   expect([log.end, log.repair.ranges.length]).toEqual([4, 1]);
 });
 
-test.each(Object.entries(DAMAGES))("corruption after the cut makes the producers incomplete: %s", async (_, damage) => {
-  const { machine, log, parts } = await setUp(fourBatches);
-  const third = parts.state.active.written / 2;
-  before(parts.files, "saveAborted", () => machine.disk.damage(SEGMENT, damage(third)));
-  await log.truncateTo(offset(3));
-  expect([log.end, log.repair.ranges.length]).toEqual([3, 1]);
-  expect(parts.state.corruption.unreplayedFrom).not.toBeNull();
-});
+test.each(Object.entries(DAMAGES))(
+  "corruption after the truncation leaves the producer state incomplete: %s",
+  async (_, damage) => {
+    const { machine, log, parts } = await setUp(fourBatches);
+    const third = parts.state.active.written / 2;
+    before(parts.files, "saveAborted", () => machine.disk.damage(SEGMENT, damage(third)));
+    await log.truncateTo(offset(3));
+    expect([log.end, log.repair.ranges.length]).toEqual([3, 1]);
+    expect(parts.state.corruption.unreplayedFrom).not.toBeNull();
+  },
+);
 
 function threeAborts(log: PartitionLog): void {
   for (const id of [1n, 2n, 3n]) {

@@ -1,4 +1,7 @@
-/** What a disk has changed in the middle of a log: nothing is cut for it before the same is seen elsewhere, and all else is served. */
+/**
+ * Corruption in the middle of a log: nothing is truncated until the data is found on another replica, and all intact
+ * batches are served.
+ */
 import { describe, expect, test } from "vitest";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError, type PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -16,7 +19,7 @@ interface Written {
   readonly position: number;
 }
 
-/** A log of `count` batches, and where each lies. */
+/** Creates a log of `count` batches, and returns the location of each batch. */
 async function prepared(
   disk: MemoryDisk,
   count: number,
@@ -63,15 +66,19 @@ async function reopened(disk: MemoryDisk): Promise<{ readonly log: PartitionLog;
   return { log: await openLog(await life.open(), SETTINGS), life };
 }
 
-/** One to three places anywhere but in the last batch, which could be a torn tail. @returns the batches that are not what was written */
+/**
+ * Corrupts one to three byte ranges, but never the last batch, which could be mistaken for a torn tail.
+ * @returns the batches that changed
+ */
 function damage(disk: MemoryDisk, all: readonly Written[], draw: (end: number) => number): ReadonlySet<Written> {
   for (let i = draw(3); i >= 0; i--) {
     const one = all[draw(all.length - 1)] as Written;
-    const at = draw(2) === 0 ? draw(61) : draw(one.bytes.length); // headers are small
+    const at = draw(2) === 0 ? draw(61) : draw(one.bytes.length); // favours headers, which are small
     const bytes = draw(3) === 0 ? 1 + draw(one.bytes.length - at) : 1;
     disk.damage(one.path, (content) => content.fill(draw(256), one.position + at, one.position + at + bytes));
   }
-  disk.put("data/t-0/suspect", new Uint8Array()); // as who reads it notes: a checkpoint may know of all of it
+  // a reader would create this marker; without it, recovery may skip checkpointed batches
+  disk.put("data/t-0/suspect", new Uint8Array());
   return new Set(
     all.filter(
       (one) =>
@@ -95,7 +102,7 @@ function readAt(log: PartitionLog, from: number): Buffer | "corrupt-batch" {
   }
 }
 
-/** As a reader does it, from the first batch on. @returns where the damage is said to be */
+/** Reads from the first batch on, like a consumer. @returns the offset at which corruption is reported */
 function readUntilDamage(log: PartitionLog): number | null {
   for (let from = log.start; from < log.end;) {
     try {
@@ -110,7 +117,7 @@ function readUntilDamage(log: PartitionLog): number | null {
   return null;
 }
 
-/** Every batch is as it was written, or is said to be damaged; and no more than the damaged ones are. */
+/** Checks that every batch is either served unchanged or reported as corrupt, and that no intact batch is reported. */
 function checkServed(log: PartitionLog, all: readonly Written[], hurt: ReadonlySet<Written>): void {
   for (const one of all) {
     for (const from of [one.base, one.last]) {
@@ -125,7 +132,7 @@ const SEEDS = Array.from({ length: Number(process.env["KONTIKI_LOG_SEEDS"] ?? 60
 
 describe("a corrupt log is not truncated", () => {
   test.each(SEEDS)(
-    "all but the corrupt batches is served, through restarts, and appends continue at its end, seed %i",
+    "all intact batches are served across restarts, and appends continue at the log end, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -173,7 +180,8 @@ describe("a corrupt log is not truncated", () => {
       }
       const { log, life } = await reopened(disk);
       await log.truncateTo(log.intact.end);
-      // Only the metadata shows that an epoch is impossible. The follower then does this (fetch-response-rules.ts).
+      // Only the metadata shows that an epoch is impossible. A follower then truncates like this
+      // (fetch-response-rules.ts).
       if (log.lastEpoch > 9) await log.truncateTo(offset(log.endOfEpoch(epoch(9)).end));
       expect([log.intact.end, log.inspect().corruptRanges]).toEqual([log.end, []]);
       log.appendAsFollower(Buffer.concat(all.filter((one) => one.base >= log.end).map((one) => one.bytes)), {
@@ -198,7 +206,8 @@ describe("a corrupt log is not truncated", () => {
       const disk = new MemoryDisk();
       const all = await prepared(disk, 30, draw, 29);
       const hurt = all[draw(29)] as Written;
-      const [at, bytes] = draw(2) === 0 ? [draw(21), 1] : [0, 61]; // of what no checksum covers, and who goes from header to header needs; or all of the header
+      // either one byte outside the checksum, or the whole header
+      const [at, bytes] = draw(2) === 0 ? [draw(21), 1] : [0, 61];
       disk.damage(hurt.path, (content) => {
         for (let i = hurt.position + at; i < hurt.position + at + bytes; i++)
           content.fill((content[i] ?? 0) ^ (1 + draw(255)), i, i + 1);
@@ -206,7 +215,7 @@ describe("a corrupt log is not truncated", () => {
       });
       const { log } = await reopened(disk);
       const found = readUntilDamage(log);
-      if (found === null) return; // its epoch, or its offset
+      if (found === null) return; // only the leader epoch or base offset changed
       expect(found).toBeLessThanOrEqual(hurt.last);
       void log.markCorrupt(offset(found));
       await log.truncateTo(log.intact.end);
@@ -232,6 +241,6 @@ test("a read of several MiB is verified even if a batch header spans two chunks"
   const path = "data/t-0/00000000000000000000.log";
   expect(splitBatches(disk.file(path)).spans[1]?.position).toBe(2 ** 20 - 10);
   expect(readAll(log, 0, 1 << 22).equals(disk.file(path))).toBe(true);
-  disk.damage(path, (content) => content.fill(9, 2 ** 20 + 5, 2 ** 20 + 6)); // its epoch
+  disk.damage(path, (content) => content.fill(9, 2 ** 20 + 5, 2 ** 20 + 6)); // corrupts the leader epoch
   expect(() => readAll(log, 0, 1 << 22)).toThrow("corrupt batch at 1");
 });

@@ -1,4 +1,4 @@
-/** Damage to one file of a log costs none of its other records, and none on the replicas that follow it. */
+/** A corrupt file causes no loss of records in the log's other files, or on the log's followers. */
 import { afterEach, expect, test, vi } from "vitest";
 import { readTopicId } from "../../../src/broker/log/directory/partition-directory.js";
 import type { CorruptRange } from "../../../src/broker/log/recover/corrupt-range.js";

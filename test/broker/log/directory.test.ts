@@ -87,7 +87,7 @@ describe("partition directories", () => {
     await synced(log);
     const again = { topic: "orders", partition: 0, topicId: OTHER_ID, settings: SETTINGS, durable: true };
     await expect(directory.openLog(again)).rejects.toThrow(DirectoryTaken);
-    append(log); // it is as it was
+    append(log); // the first log is unaffected
     expect((await directory.usage()).strays).toEqual([]);
     await directory.deleteLog(log);
     expect((await directory.openLog(again)).end).toBe(0);
@@ -123,10 +123,10 @@ describe("partition directories", () => {
     for (let i = 0; i < 10; i++) append(log);
     await synced(log);
     await turns(20);
-    expect(readAll(log).length).toBeGreaterThan(0); // opens them
+    expect(readAll(log).length).toBeGreaterThan(0); // opens the segment files
     await log.raiseStart(offset(9));
     await directory.deleteLog(log);
-    expect(directory.inspect().openFiles).toBe(0); // Windows moves no folder with an open file
+    expect(directory.inspect().openFiles).toBe(0); // Windows cannot move a directory that contains an open file
     const next = await openLog(directory);
     append(next);
     await synced(next);
@@ -180,7 +180,7 @@ describe("partition directories", () => {
     const directory = await new Incarnation(disk).open();
     await openLog(directory);
     await directory.moveToStray("t", 0);
-    await directory.moveToStray("t", 1); // nothing there
+    await directory.moveToStray("t", 1); // this partition does not exist
     expect((await directory.usage()).strays.length).toBe(1);
     expect((await openLog(directory)).end).toBe(0);
   });

@@ -1,4 +1,4 @@
-/** Batches without records, as compaction leaves them, for readers that cannot go on from one. */
+/** Compaction leaves batches without records, and some readers cannot advance past such a batch. */
 import { describe, expect, test } from "vitest";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -49,7 +49,7 @@ describe.each([1, 2, 3])("a read plan that skips empty batches, seed %i", (seed)
     };
     check();
     life.kill();
-    log = await openLog(await new Incarnation(disk).open(), SMALL); // where nothing of it is in memory
+    log = await openLog(await new Incarnation(disk).open(), SMALL); // reopened, so that no batch is cached
     check();
   });
 });

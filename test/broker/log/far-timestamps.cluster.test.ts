@@ -1,4 +1,4 @@
-/** Compaction encodes a tombstone's timestamp anew, relative to its deadline. */
+/** Compaction re-encodes a tombstone's timestamp relative to its delete horizon. */
 import { expect, test } from "vitest";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";

@@ -1,6 +1,7 @@
 /**
- * Every bit that no checksum covers: base offset, length, leader epoch and magic of batches, and the files derived from them. By default each bit of a batch is flipped once in
- * each kind of log and after each kind of stop, in batches that take turns; KONTIKI_FLIPS=all flips it in every batch, which takes some minutes.
+ * Flips every bit that no checksum covers: the base offset, length, leader epoch and magic of batches, and the derived
+ * files. By default each bit is flipped once per kind of log and kind of shutdown, rotating through the batches.
+ * KONTIKI_FLIPS=all flips it in every batch, which takes several minutes.
  */
 import assert from "node:assert/strict";
 import { describe, expect, test } from "vitest";
@@ -17,7 +18,7 @@ const LONG = { timeout: ALL ? 3_600_000 : 120_000 };
 const UNCHECKED_BITS = 17 * 8;
 const TOOLS = { keysMaxBytes: 1 << 16, pace: () => Promise.resolve(true) };
 
-/** The two flips that nothing on this disk can tell from the truth: docs/operate/recovery.md. */
+/** Recognizes the two kinds of bit flip that cannot be detected from this disk alone. See docs/operate/recovery.md. */
 function isPlausible({ batches, kind }: Model, stop: Stop, i: number, bit: number): boolean {
   const [before, batch, after] = [batches[i - 1], batches[i] as Batch, batches[i + 1]];
   const bytes = Buffer.from(batch.content);
@@ -26,12 +27,12 @@ function isPlausible({ batches, kind }: Model, stop: Stop, i: number, bit: numbe
   const isBelow = after === undefined ? base <= batch.lastOffset + 1 : base + batch.lastOffsetDelta < after.baseOffset;
   const staysInGap = base > (before?.lastOffset ?? -1) && isBelow;
   if (base !== batch.baseOffset) return kind === "compacted" && staysInGap;
-  // Either this epoch is wrong or that of the batch before, which is then taken for the damaged one.
+  // The log cannot tell whether this epoch or the previous batch's is wrong, and treats the previous batch as corrupt.
   const isInOrder = epoch >= (batches[i - 2]?.leaderEpoch ?? 0) && epoch <= (after?.leaderEpoch ?? NEWEST_EPOCH);
   return epoch !== batch.leaderEpoch && stop === "crash" && isInOrder;
 }
 
-/** What may come first to a damaged log. None fails, or leaves what a repair cannot mend. */
+/** Operations that may run on a corrupt log before its repair. None may fail or make the repair impossible. */
 const FIRST: readonly ((log: PartitionLog, model: Model, hurt: Batch) => Promise<unknown>)[] = [
   () => Promise.resolve(),
   (log, _, hurt) => log.truncateTo(offset(Math.min(log.intact.end, hurt.baseOffset))),
@@ -50,7 +51,7 @@ async function flipInBatch(model: Model, stop: Stop, i: number, bit: number): Pr
   const impossible = log.repair.dropEpochsAbove(NEWEST_EPOCH); // as a leader does
   if (impossible !== null) await log.markCorrupt(impossible);
   if (model.kind === "compacted" && log.recovery.cutBytes > 0) {
-    // Behind a gap the end of the last batches is not known: they are set aside, and reported.
+    // After a gap, the end offset of the last batches cannot be verified, so they are quarantined and reported.
     assert.ok(i >= batches.length - 2 && log.recovery.lostBelowDurable);
     assert.ok(disk.names(FOLDER).some((name) => name.endsWith(".damaged")));
     return logs.repair(log, model);
@@ -73,7 +74,10 @@ async function flipInBatch(model: Model, stop: Stop, i: number, bit: number): Pr
   assert.deepEqual([life.failures, life.halted, disk.violations], [[], null, []]);
 }
 
-/** As the only copy. All that the checksum covers is intact, so little is lost, and nothing has another offset. */
+/**
+ * Repairs the log as the only replica. The checksummed bytes are intact, so little is lost and no record changes its
+ * offset.
+ */
 async function giveUp(log: PartitionLog, { batches, kind }: Model, hurt: Batch, at: number): Promise<void> {
   log.repair.mark(at);
   const lost = (await log.repair.find()).filter(({ isKept }) => !isKept);
@@ -90,7 +94,7 @@ async function giveUp(log: PartitionLog, { batches, kind }: Model, hurt: Batch, 
   assert.equal(log.intact.end, log.end);
 }
 
-/** A pass ends at the damage or passes it on as it is; it gives no record another offset. */
+/** A compaction pass stops at the corruption or copies it unchanged. It never changes a record's offset. */
 async function compact(log: PartitionLog, { batches }: Model): Promise<void> {
   await log.compaction.run({ nowMs: NOW, upTo: log.end, forgetBelow: log.end }, TOOLS);
   const written = new Map(
@@ -199,7 +203,7 @@ test("checksums are verified for batches that may have left the page cache", asy
   const model = await logs.modelOf("plain", "clean stop");
   const { log } = await logs.opened(model, model.disk);
   await log.truncateTo(offset(0));
-  expect(log.parts.state.checkedFrom).toBe(0); // as in the process that has created it
+  expect(log.parts.state.checkedFrom).toBe(0); // the same state as in the process that created the log
   await logs.repair(log, model);
   const last = model.batches.at(-1) as Batch;
   model.disk.damage(last.path, (bytes) => bytes.fill(0, last.position + 70, last.position + 71));

@@ -1,4 +1,4 @@
-/** Small logs with all kinds of batches, and what must hold of them once a bit is flipped in one of their files. */
+/** Small logs with all kinds of batches, and the properties that must hold after a bit flips in one of their files. */
 import assert from "node:assert/strict";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import { LogError, type PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -11,13 +11,16 @@ import { Incarnation, NOW, openLog, synced, turns } from "./world.js";
 export const KINDS = ["plain", "compacted", "transactional"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** "crash": no checkpoint knows of any batch. "late crash": one knows of all, and the start reads the last segment. */
+/**
+ * "crash": no checkpoint covers any batch. "late crash": a checkpoint covers all batches, and recovery reads the last
+ * segment.
+ */
 export const STOPS = ["clean stop", "crash", "late crash", "running"] as const;
 export type Stop = (typeof STOPS)[number];
 
 export const FOLDER = "data/t-0";
 const COUNT = 18;
-/** Not each has a batch, and some have one only. */
+/** Leader epoch of each batch. Some epochs have no batch, and some have only one. */
 const EPOCHS = [1, 1, 1, 1, 4, 4, 4, 4, 5, 8, 8, 8, 9, 9, 9, 9, 9, 12];
 export const NEWEST_EPOCH = 13;
 
@@ -41,7 +44,7 @@ const settingsOf = (kind: Kind) => ({
   cleanupCompact: kind === "compacted",
 });
 
-/** Of 128 bytes each but for markers, so that a flipped length can lead to another batch. */
+/** All batches except markers have 128 bytes, so that a flipped length can point to another batch. */
 function batchesOf(kind: Kind): Uint8Array[] {
   let next = 0;
   let sequence = 0;
@@ -71,7 +74,7 @@ function batchesOf(kind: Kind): Uint8Array[] {
   });
 }
 
-/** What is derived from the batches. */
+/** Returns the state that the log derives from its batches. */
 export function factsOf(log: PartitionLog): unknown {
   const producers = [...log.producers()].map(({ producerId, lastSequence, openSince }) => [
     producerId,
@@ -89,7 +92,7 @@ export async function modelOf(kind: Kind, stop: Stop): Promise<Model> {
   const log = await openLog(directory, settingsOf(kind));
   for (const batch of batchesOf(kind)) copy(log, batch);
   await synced(log);
-  await turns(100); // the indexes of closed segments follow
+  await turns(100); // lets the indexes of closed segments be written
   const [end, facts] = [Number(log.end), factsOf(log)];
   if (stop === "late crash") await directory.checkpoint();
   if (stop === "clean stop" || stop === "running") await log.close().then(() => directory.close(-1n));
@@ -142,7 +145,10 @@ const READERS = [
   { maxBytes: 1 << 20, skipsEmpty: true },
 ] as const;
 
-/** Reads from every batch on, as consumers and followers do. Each read is refused, or has the batches as they were written. @returns the lowest offset that was called damaged */
+/**
+ * Reads from each batch, as consumers and followers do. Each read must fail or return the batches unchanged.
+ * @returns the lowest offset that was reported as corrupt
+ */
 export function readEverywhere(log: PartitionLog, batches: readonly Batch[], turn = 0): number | null {
   let lowest = Infinity;
   for (const [i, { lastOffset }] of batches.entries()) {
@@ -167,7 +173,7 @@ export function readEverywhere(log: PartitionLog, batches: readonly Batch[], tur
   return lowest === Infinity ? null : lowest;
 }
 
-/** Each search by time is refused, or right. @returns how many were refused */
+/** Each search by timestamp must fail or be correct. @returns the number of failed searches */
 export async function search(log: PartitionLog, batches: readonly Batch[], wanted: readonly Batch[]): Promise<number> {
   const last = batches.at(-1) as Batch;
   const hits = await Promise.allSettled([
@@ -182,7 +188,10 @@ export async function search(log: PartitionLog, batches: readonly Batch[], wante
   return hits.filter(({ status }) => status === "rejected").length;
 }
 
-/** As a follower does it, which finds the damage at the latest when it reads. Then the log is as it was written. */
+/**
+ * Repairs the log like a follower, which detects the corruption at the latest when it reads. Then checks that the log
+ * is fully restored.
+ */
 export async function repair(log: PartitionLog, { batches, facts }: Model): Promise<void> {
   for (let round = 0; ; round++) {
     assert.ok(round < 3, "it is never whole");

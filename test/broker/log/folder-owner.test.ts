@@ -1,4 +1,4 @@
-/** Whose a node's folders are, as far as their names and meta.properties tell. */
+/** Ownership checks of a node's directories, based on their names and meta.properties. */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {

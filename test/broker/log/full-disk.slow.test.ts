@@ -1,4 +1,7 @@
-/** The life of a log directory, with a disk that is full from any one of its calls on. FULL_DISK=all tries each call. */
+/**
+ * Runs a log directory's whole lifecycle on a disk that becomes full at a given disk call. FULL_DISK=all tries every
+ * call.
+ */
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { jobs } from "../../../src/node/simulation-worker-jobs.js";
 import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
@@ -37,7 +40,7 @@ class Life {
   readonly world: World;
   directory: LogDirectory | null = null;
   readonly logs = new Set<PartitionLog>();
-  /** What the log has promised so far. */
+  /** The offsets that the log has reported as durable so far. */
   readonly kept = { start: 0, end: 0 };
   isStopping = false;
   isOver = false;
@@ -86,7 +89,7 @@ class Life {
     this.logs.delete(other);
     yield await directory.deleteLog(other);
     const next = await this.#open(directory, "u");
-    expect(next?.end ?? 0).toBe(0); // nothing of the former log is remembered
+    expect(next?.end ?? 0).toBe(0); // no state of the deleted log remains
   }
 
   async #open(directory: LogDirectory, topic: string): Promise<PartitionLog | null> {
@@ -96,7 +99,7 @@ class Life {
     return log;
   }
 
-  /** As a follower, with a buffer that is used again. */
+  /** Appends as a follower, from a reused buffer. */
   async #copy(log: PartitionLog, batches: readonly Uint8Array[]): Promise<void> {
     for (let i = 0; i < batches.length && !this.isStopping; i += 4) {
       const buffer = Buffer.concat(batches.slice(i, i + 4));
@@ -111,7 +114,7 @@ class Life {
     await this.sim.until("the log has gone on", () => holds() || this.isStopping, 10_000);
   }
 
-  /** Starts again on a disk with room. @returns whether the stop was a clean one */
+  /** Restarts with free disk space. @returns whether the shutdown was clean */
   async check(): Promise<boolean> {
     const where = this.disk.struck ?? "no fault";
     const faults = this.sim.halts.filter(({ cause }) => cause !== undefined);
@@ -139,7 +142,7 @@ class Life {
   }
 }
 
-/** Whether the transaction that this marker ends has records in the log, by the history. */
+/** Whether the transaction that this marker ends has records in the log, according to the history. */
 function hasData(records: readonly { readonly offset: number }[], marker: number): boolean {
   const producerOf = (at: number) =>
     history.batches.map((one) => readBatchHeader(one)).find(({ lastOffset }) => lastOffset >= at)?.producerId;

@@ -1,4 +1,4 @@
-/** What Kafka wrote, our log reads, and writes again byte for byte. */
+/** Our log reads the files that Kafka wrote, and rewrites them byte for byte. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { epoch, offset, uuid } from "../../../src/platform/base/branded-id-types.js";
 import {
@@ -135,7 +135,7 @@ describe.each(PARTITIONS)("$folder", (which) => {
       const golden = goldenFile(`${which.folder}/${name}`);
       if (/(index|metadata)$/.test(name))
         expect(disk.file(`${folder}/${name}`).toString("hex"), name).toBe(golden.toString("hex"));
-      // An epoch that left no batch is in Kafka's file alone, and our log of no batch knows of none.
+      // An epoch without batches exists only in Kafka's file, so an empty log rebuilds no epochs.
       if (name === "leader-epoch-checkpoint" && log.end > log.start)
         expect(disk.file(`${folder}/${name}`)).toEqual(LeaderEpochCache.decode(golden)?.encode({ isSealed: true }));
       if (name === `${String(log.end).padStart(20, "0")}.snapshot`) {

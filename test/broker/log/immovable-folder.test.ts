@@ -1,4 +1,4 @@
-/** A disk that renames files and no folders, as overlayfs does with those of a lower layer. */
+/** A disk that can rename files but not directories, like overlayfs with directories of a lower layer. */
 import { afterEach, describe, expect, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { override } from "../../../src/platform/base/method-override-proxy.js";
@@ -40,7 +40,7 @@ function stage(seed = 1) {
     return immovable(machine, machine.start().world({ role: "broker" }), "/");
   };
   const open = (world = boot()) => openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" });
-  /** The durable segments of all folders whose names match, by the names of the files. */
+  /** The durable segments in all matching directories, by file name. */
   const segments = (folders: RegExp) =>
     machine.disk
       .durablePaths()
@@ -53,7 +53,7 @@ function stage(seed = 1) {
   return { machine, boot, open, segments, folders };
 }
 
-/** t-0, with several segments. */
+/** Creates t-0 with several segments. */
 async function filled(directory: LogDirectory): Promise<PartitionLog> {
   const log = await openLog(directory, { segmentBytes: 1_000 });
   for (let i = 0; i < 6; i++) append(log, { valueBytes: 400, fill: `${i}` });

@@ -23,7 +23,7 @@ test("a journal header that is torn at any byte reads as the old one or the new 
   }
 });
 
-test("corruption of a complete header does not bring back the frames before it", () => {
+test("corruption of a complete header does not resurrect the frames that it invalidated", () => {
   expect(format.decodeJournal(overwritten(format.HEAD_BYTES).fill(9, 8, 12))).toMatchObject({
     isCorrupt: true,
     redos: [],

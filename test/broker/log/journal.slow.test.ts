@@ -1,4 +1,4 @@
-/** The journal of a log directory, on a simulated disk that forgets and tears what was not synced. */
+/** The journal of a log directory, on a simulated disk that loses or tears unsynced writes. */
 import { afterEach, describe, expect, test } from "vitest";
 import { epoch, nodeId, offset } from "../../../src/platform/base/branded-id-types.js";
 import { override } from "../../../src/platform/base/method-override-proxy.js";
@@ -42,7 +42,7 @@ function stage(seed = 1, settings: Partial<LogSettings> = {}, names?: "any") {
     return { world, directory, logs, journal: directory.services.journal };
   };
   const journalFile = () => Buffer.from(machine.disk.cached(JOURNAL) ?? []);
-  /** The same, with the warnings and errors that it logs. */
+  /** Like `open`, but also returns the logged warnings and errors. */
   const start = async (count: number) => {
     const lines: object[] = [];
     const say = (fields: object, message: string) => void lines.push({ ...fields, message });
@@ -52,13 +52,13 @@ function stage(seed = 1, settings: Partial<LogSettings> = {}, names?: "any") {
   return { machine, boot, open, start, journalFile };
 }
 
-/** As for `acks=all`, unless `awaitsSync` is false. */
+/** Appends like a produce request with `acks=all`, unless `awaitsSync` is false. */
 function append(log: PartitionLog, wish: BatchWish = {}, awaitsSync = true): void {
   const result = log.appendAsLeader(batch(wish), { epoch: epoch(1), nowMs: NOW, origin: "client", awaitsSync });
   if (!result.ok) throw new Error(result.message);
 }
 
-/** A batch for each log, and their syncs. */
+/** Appends one batch to each log and waits for the syncs. */
 async function round(logs: readonly PartitionLog[], valueBytes = 100): Promise<void> {
   for (const log of logs) {
     append(log, { valueBytes });
@@ -67,7 +67,7 @@ async function round(logs: readonly PartitionLog[], valueBytes = 100): Promise<v
   await sim.until("all are synced", () => logs.every((log) => log.durableEnd === log.end));
 }
 
-/** Until the directory has a journal. */
+/** Appends until the directory has a journal. */
 async function warmUp(logs: readonly PartitionLog[]): Promise<void> {
   for (let i = 0; i < 16; i++) await round(logs);
   await sim.sleep(100);
@@ -83,7 +83,7 @@ function unwrittenBytes(machine: ReturnType<typeof stage>["machine"], log: Parti
   return log.bytes - (machine.disk.cached(segmentOf(log.partition))?.length ?? 0);
 }
 
-/** The same World, whose syncs hang for the files that `hangs` names at the time. */
+/** Wraps a World so that syncs hang for the files that `hangs` selects at the time of the call. */
 function hanging(world: SimWorld, hangs: (path: string) => boolean): SimWorld {
   const open = (path: string, file: DiskFile) => override(file, { sync: () => (hangs(path) ? never() : file.sync()) });
   const disk = override(world.disk, { open: (path, options) => open(path, world.disk.open(path, options)) });
@@ -182,7 +182,8 @@ describe("a sync", () => {
       }
       await sim.sleep(0.3);
     }
-    expect(journal.frames - frames).toBeLessThanOrEqual(2); // the last of this half, and the first of the other
+    // the last frame of this half, and the first frame of the other half
+    expect(journal.frames - frames).toBeLessThanOrEqual(2);
   });
 
   test("that fails acknowledges nothing, and halts the process", async () => {
@@ -526,7 +527,7 @@ describe("the journal file", () => {
     const { logs, journal } = await open(2);
     await warmUp(logs);
     const frames = journal.frames;
-    machine.disk.volume("/data").leaveFree(25_000); // for the batches, and not for their copies
+    machine.disk.volume("/data").leaveFree(25_000); // enough for the batches, but not for their journal copies
     await round(logs, 10_000);
     expect(journal.frames).toBe(frames);
     expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0]);
@@ -540,7 +541,7 @@ describe("the journal file", () => {
     await sim.sleep(100);
     await round(others);
     const volume = machine.disk.volume("/data");
-    volume.leaveFree(22_000); // for the batches and their copies, and not for the zeros behind them
+    volume.leaveFree(22_000); // enough for the batches and their journal copies, but not for the zeros after them
     void round(others.slice(0, 1));
     append(late, { valueBytes: 10_000 });
     late.requestSync();
@@ -559,7 +560,7 @@ describe("the journal file", () => {
     [SECOND, { is: "removed" }],
     [JOURNAL, { is: "shortened", size: 0 }],
     [JOURNAL, null],
-  ] as const)("under load is replaced within 10 s only if it is damaged: %s, %j", async (path, damage) => {
+  ] as const)("under load is replaced within 10 s only if it is corrupt: %s, %j", async (path, damage) => {
     const { machine, start } = stage();
     const { logs, journal, lines } = await start(2);
     await warmUp(logs);
@@ -578,7 +579,7 @@ describe("the journal file", () => {
     expect(lines).toMatchObject(damage === null ? [] : [{ path }]);
   });
 
-  test("that a killed process has removed does not come back after a power loss", async () => {
+  test("that a killed process has removed does not reappear after a power loss", async () => {
     const { machine, open } = stage(1, {}, "any");
     await warmUp((await open(2)).logs);
     await sim.until("it is removed", () => machine.disk.cached(JOURNAL) === null);
@@ -686,7 +687,7 @@ describe("a partition's directory that was replaced after a power loss", () => {
       return bytes;
     });
 
-  /** @param replace makes the segment of t-0 from what the power loss has left of it, and from all that it had; null removes it */
+  /** @param replace builds the segment of t-0 from its contents after and before the power loss; null removes it */
   async function replaced(replace: (left: Buffer, whole: Buffer) => Buffer | null) {
     const { machine, open, start } = stage();
     const { logs } = await open(2);
@@ -736,13 +737,13 @@ describe("a partition's directory that was replaced after a power loss", () => {
   });
 });
 
-/** What a log must hold after a crash: `values` up to `durable`, and nothing but a prefix of them. */
+/** The expected contents of a log after a crash: a prefix of `values` that reaches at least `durable`. */
 interface Expected {
   values: string[];
   durable: number;
   /**
-   * A start may report a loss that is none. The journal gives no cause for that, and two things do without it too: a deletion that has not come as far as the checkpoints
-   * looks like a folder that has vanished; and a report stands until the next sync.
+   * Startup may report a loss although nothing was lost. Neither cause involves the journal: a deletion that has not
+   * reached the checkpoints looks like a vanished directory, and a reported loss persists until the next sync.
    */
   mayReportLoss: boolean;
 }
@@ -768,7 +769,8 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
       const { world, directory, logs, journal } = await open(expected.length, options);
       const paths = machine.disk.durablePaths();
       expect(paths.filter((path) => path.startsWith(JOURNAL))).toEqual([]);
-      // After a power loss, an intact batch behind a torn one cannot be told from damage: it is quarantined, and reported (recover/torn-tail-or-corruption.ts).
+      // After a power loss, an intact batch after a torn batch is indistinguishable from corruption, so it is
+      // quarantined and reported (recover/torn-tail-or-corruption.ts).
       const copies = paths.filter((path) => path.includes(".damaged"));
       const torn = machine.disk.bootId === bootId ? [] : copies.filter((path) => !quarantined.has(path));
       [bootId, quarantined] = [machine.disk.bootId, new Set(copies)];
@@ -818,7 +820,8 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
           known.values.push(Buffer.alloc(valueBytes, fill).toString());
           append(log, { valueBytes, fill }, draw(20) > 0);
           log.requestSync();
-          await world.clock.sleep(draw(3) === 0 ? draw(8) : 0.001 + 2 - (world.clock.nowMs() % 2)); // mostly in step with the others
+          // usually aligned with the other writers
+          await world.clock.sleep(draw(3) === 0 ? draw(8) : 0.001 + 2 - (world.clock.nowMs() % 2));
         }
       };
       machine.crashAfter(300 + draw(4000), world, crash());
@@ -827,7 +830,7 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
       expect(sim.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
       frames += journal.frames;
 
-      // And again, while the journal is replayed.
+      // Crash again, during journal replay.
       const next = boot();
       machine.crashAfter(1 + draw(80), next, crash());
       let isOpen = false;

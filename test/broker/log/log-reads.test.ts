@@ -4,7 +4,7 @@ import type { ReadPlan } from "../../../src/broker/log/types.js";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
 
-test("a cold read whose second segment cannot be opened awaits the first one", async () => {
+test("a cold read whose second segment cannot be opened waits for the read of the first segment", async () => {
   const [readFault, openFault] = [new DiskFault("failed", "1.log", "EIO"), new DiskFault("failed", "2.log", "EIO")];
   const unreadable = { read: () => Promise.reject(readFault) };
   const unopenable = {

@@ -1,9 +1,10 @@
 /**
- * A disk in memory for tests of logs on disk. A loss of power takes what was not synced: pages of files one by one, and names since the last sync of their
- * folder. What is left is drawn, or chosen by the test, which can also cut the power at any call. Each incarnation works through a view that dies with it.
+ * An in-memory disk for log tests. A power loss drops unsynced data: individual file pages, and directory entries
+ * changed since the directory's last sync. What survives is random or chosen by the test, which can also cut the power
+ * at any call. Each incarnation uses its own view, which stops working when the incarnation is killed.
  *
- * Two things set it apart from the disk of the simulation: its pages are small enough that batches of a few records are torn anywhere, and it notes
- * writes to a file whose sync is in flight, which the log forbids itself and disks allow.
+ * It differs from the simulation's disk in two ways. Its pages are small enough that batches of a few records can tear
+ * anywhere. It also records writes to a file whose sync is in flight, which disks allow but the log must avoid.
  */
 import {
   DiskFault,
@@ -17,17 +18,20 @@ import type { Draw } from "../../draws.js";
 
 const PAGE_BYTES = 64; // small, so that batches of tests span pages
 
-/** Thrown out of every call once the power is gone. */
+/** Thrown by every call after a power loss. */
 export class PowerLost extends Error {}
 
-/** What a loss of power leaves of changes that were not synced. */
+/** Decides which unsynced changes survive a power loss. */
 interface PowerLoss {
-  /** The state of a folder that is found: 0 is the synced one, `newest` has every change. */
+  /** Chooses the surviving state of a directory: 0 is the synced state, and `newest` includes every change. */
   names(newest: number): number;
   content(synced: Buffer, written: Buffer): Buffer;
 }
 
-/** Each folder in one of its states, each page old or new, and a length that was reached. */
+/**
+ * Randomly chooses a state for each directory, the old or new content for each page, and a file length between the
+ * synced and the written length.
+ */
 const drawnLoss = (draw: Draw): PowerLoss => ({
   names: (newest) => draw(newest + 1),
   content(synced, written) {
@@ -61,7 +65,7 @@ const LOSSES = {
   },
 } satisfies { readonly [kept: string]: PowerLoss };
 
-/** Which of the changes that were not synced outlive a loss of power. */
+/** Selects the unsynced changes that survive a power loss. */
 export type Kept = keyof typeof LOSSES;
 
 class FileNode {
@@ -69,9 +73,9 @@ class FileNode {
   content: Buffer = Buffer.alloc(0);
   durable: Buffer = Buffer.alloc(0);
   modifiedMs = 0;
-  /** Incarnations that wait for an fdatasync of it. */
+  /** The views that have an fdatasync of this file in flight. */
   syncing: DiskView[] = [];
-  /** What a failed sync has left out: it counts as written, and no later sync writes it. */
+  /** The byte range that a failed sync skipped. It counts as written back, so no later sync writes it. */
   skipped = { from: 0, to: 0 };
 
   afterPowerLoss(loss: PowerLoss): FileNode {
@@ -110,19 +114,19 @@ type Node = FileNode | FolderNode;
 export class MemoryDisk {
   root = new FolderNode();
   bootId = "boot-1";
-  /** Rules that a log broke. */
+  /** Violations of the disk usage rules by a log. */
   readonly violations: string[] = [];
   /** Makes the next fdatasync fail. */
   failSyncs = false;
   full = false;
   failWrites = false;
-  /** Turns of the loop that a sync takes. */
+  /** The number of event loop turns that a sync takes. */
   syncTurns: Draw | null = null;
   syncs = 0;
   locks = new Set<string>();
-  /** Calls that change the disk or wait for it. */
+  /** Counts the calls that modify or sync the disk. */
   steps = 0;
-  /** The power goes at this step. */
+  /** The step at which the power fails. */
   failAt = Infinity;
 
   powerLoss(draw: Draw): void {
@@ -131,7 +135,7 @@ export class MemoryDisk {
     this.locks.clear();
   }
 
-  /** The disk that a start would find if the power went now; this one goes on. */
+  /** Returns a copy of the disk as it would be after a power loss now. This disk is unaffected. */
   afterPowerLoss(kept: Kept): MemoryDisk {
     const next = new MemoryDisk();
     next.root = this.root.afterPowerLoss(LOSSES[kept]);
@@ -170,14 +174,14 @@ export class MemoryDisk {
     return node.content;
   }
 
-  /** What a failed sync does. */
+  /** Simulates the effect of a failed sync. */
   forgetUnsynced(path: string): void {
     const node = this.node(path);
     if (node?.kind === "file")
       node.skipped = { from: Math.min(node.durable.length, node.content.length), to: node.content.length };
   }
 
-  /** Changes bytes durably, as no program did. */
+  /** Corrupts bytes durably, bypassing the file API. */
   damage(path: string, change: (content: Buffer) => Buffer): void {
     const node = this.node(path);
     if (node?.kind !== "file") throw new DiskFault("missing", path, "no such file");
@@ -194,7 +198,7 @@ export class MemoryDisk {
     parent.durable.set(name, node);
   }
 
-  /** Removes a file durably, as no program did. */
+  /** Removes a file durably, bypassing the file API. */
   remove(path: string): void {
     const { parent, name } = this.parentOf(path);
     parent.entries.delete(name);
@@ -223,7 +227,7 @@ export class MemoryDisk {
   }
 }
 
-/** What one incarnation sees. */
+/** One incarnation's view of the disk. */
 export class DiskView implements Disk {
   readonly silentMs = 0;
   dead = false;

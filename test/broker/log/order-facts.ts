@@ -1,6 +1,6 @@
 import type { OrderFacts } from "../../../src/broker/log/types.js";
 
-/** A long-standing leader that has rejected nothing, except for `changes`. */
+/** Facts about a long-standing leader that has rejected nothing, overridden by `changes`. */
 export const orderFactsWith = (changes: Partial<OrderFacts>) => (): OrderFacts => ({
   rejected: changes.recentlyRejected ?? null,
   recentlyRejected: null,

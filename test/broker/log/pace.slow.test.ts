@@ -16,7 +16,7 @@ import { append, batch, NOW, openLog } from "./world.js";
 const MIB = 2 ** 20;
 
 describe("background I/O pacing", () => {
-  /** Runs 200 steps on a disk on which an fsync takes `syncMs`, and waits for the step before it. */
+  /** Runs 200 background steps on a disk where an fsync takes `syncMs` plus the duration of the preceding step. */
   async function settle(syncMs: number, msPerMib: number) {
     let nowMs = 0;
     const clock = { nowMs: () => nowMs, sleep: async (ms: number) => void (nowMs += ms) };
@@ -93,7 +93,7 @@ describe("deletion while a producer writes", () => {
     return { world, directory };
   }
 
-  /** A log with four segments of 3 MB, and another that has just acknowledged a record. */
+  /** Creates a log with four segments of 3 MB, and a second log that has just acknowledged a record. */
   async function stage() {
     const { world, directory } = await start();
     const { clock, disk } = world;
@@ -107,7 +107,7 @@ describe("deletion while a producer writes", () => {
     await probe.parts.writer.settle();
     sim.machine("n").disk.syncDelayMs = 20;
     const freeBefore = await disk.freeBytes("/data");
-    /** @returns the most that was freed within a millisecond */
+    /** @returns the most bytes that were freed within one millisecond */
     const untilFreed = async (bytes: number) => {
       let [freed, largest] = [0, 0];
       for (const endMs = clock.nowMs() + 4_000; freed < bytes; await clock.sleep(1)) {
@@ -170,7 +170,7 @@ describe("deletion while a producer writes", () => {
       expect(segments).toMatchObject([{ name: "00000000000000000006.log", bytes: log.bytes }]);
     }));
 
-  test("leaves a backlog to the next start, which does not wait for it either", () =>
+  test("leaves its backlog to the next startup, which does not wait for it either", () =>
     staged(async ({ directory, log, probe, untilFreed }) => {
       await probe.close();
       await directory.deleteLog(log);

@@ -1,4 +1,6 @@
-/** Indexes stay on the disk: what is read, where it is read, what is held in memory, and what a corrupt file may cause. */
+/**
+ * Indexes stay on disk: how much is read, on which thread, how much is cached, and the effect of a corrupt index file.
+ */
 import { describe, expect, test } from "vitest";
 import { nodeCaches } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog, ReadPlan } from "../../../src/broker/log/partition-log.js";
@@ -77,7 +79,7 @@ test("a start, a retention check and a search by time read a fraction of the ind
   await log.maintain({ nowMs: NOW, upTo: log.end });
   expect(read.indexBytes).toBeLessThan(KIB);
   expect((await log.findTimestamp(NOW + 4_500, log.end))?.offset).toBe(4_500);
-  expect(read.indexBytes).toBeLessThan(5 * KIB); // of 110
+  expect(read.indexBytes).toBeLessThan(5 * KIB); // of 110 KiB in total
   expect(read.blocking).toBe(0);
 });
 
@@ -247,7 +249,7 @@ test("retention reads few batches of a segment whose timestamps rise", async () 
   read.logBytes = 0;
   await log.maintain({ nowMs: NOW + 2 * DAY_MS, upTo: log.end });
   expect(log.start).toBe(3_000);
-  expect(read.logBytes).toBeLessThan(KIB); // of 258
+  expect(read.logBytes).toBeLessThan(KIB); // of 258 KiB in total
 });
 
 test.each([0, 365])("segment.ms of 30 days counts across a restart, with timestamps %i days ahead", async (days) => {

@@ -61,12 +61,12 @@ describe("appending", () => {
     await until(() => log.durableEnd > 0);
     expect(log.durableEnd).toBe(1);
     await until(() => log.writtenEnd === 3);
-    expect(log.durableEnd).toBe(1); // nobody asked for another sync
+    expect(log.durableEnd).toBe(1); // no further sync was requested
     await synced(log);
     expect(disk.violations).toEqual([]);
   });
 
-  test("a sync asked for in the tick of the append covers it", async () => {
+  test("a sync that is requested in the tick of an append covers that append", async () => {
     const { log } = await fresh();
     append(log);
     log.requestSync();
@@ -190,7 +190,7 @@ describe("reading", () => {
           expect(plan.ranges.reduce((sum, range) => sum + range.bytes, 0)).toBe(plan.bytes);
           if (found.length > 1) expect(plan.bytes).toBeLessThanOrEqual(maxBytes);
           for (const one of found) expect(one.base).toBeLessThan(upTo);
-          const following = all[first + found.length]; // nothing that fits was left out
+          const following = all[first + found.length]; // the plan omits no batch that would fit
           if (following !== undefined && following.base < upTo) {
             const size = batch({
               count: following.last - following.base + 1,
@@ -243,7 +243,7 @@ describe("reading", () => {
     expect(() => log.plan(offset(2), at)).toThrow(LogError);
   });
 
-  test("a plan is full when waiting would add nothing: its size is reached, a batch did not fit, or the data lies in a closed segment", async () => {
+  test("a plan is full if its size is reached, a batch did not fit, or the data is in a closed segment", async () => {
     const { log } = await fresh({ segmentBytes: 1000 });
     const bytes = batch({ valueBytes: 200 }).length;
     for (let i = 0; i < 5; i++) append(log, { valueBytes: 200 }); // three in the first segment, two in the newest
@@ -251,13 +251,14 @@ describe("reading", () => {
     const isFull = (from: number, maxBytes: number, upTo = 5) =>
       log.plan(offset(from), { maxBytes, upTo: offset(upTo), wholeFirstBatch: false }).full;
     expect(log.inspect().segments).toBe(2);
-    expect([isFull(3, 1 << 20), isFull(3, 2 * bytes + 1)]).toEqual([false, false]); // all there is
+    // the plan contains all remaining data
+    expect([isFull(3, 1 << 20), isFull(3, 2 * bytes + 1)]).toEqual([false, false]);
     expect([isFull(3, 2 * bytes), isFull(3, 2 * bytes - 1), isFull(3, 1)]).toEqual([true, true, true]);
     expect([isFull(0, 1 << 20), isFull(2, 1 << 20)]).toEqual([true, true]);
-    expect([isFull(5, 0), isFull(3, 1 << 20, 3)]).toEqual([false, false]); // nothing there for this reader
+    expect([isFull(5, 0), isFull(3, 1 << 20, 3)]).toEqual([false, false]); // no data is available to this reader
   });
 
-  test("a plan for cold data is carried out through the thread pool, even when few files may be open", async () => {
+  test("a plan for cold data is read through the thread pool, even with a low open file limit", async () => {
     const disk = new MemoryDisk();
     const directory = await new Incarnation(disk).open({ openFilesMax: 2 });
     const log = await openLog(directory, { segmentBytes: 500 });
@@ -507,7 +508,7 @@ describe("retention", () => {
     expect(again.start).toBe(10);
   });
 
-  test('without "delete" in its policy a log keeps everything from its start on', async () => {
+  test("a log without delete in its cleanup policy keeps all records from its start offset", async () => {
     const { log } = await fresh({ segmentBytes: 500, retentionMs: 0, retentionBytes: 0, cleanupDelete: false });
     for (let i = 0; i < 10; i++) append(log);
     await synced(log);

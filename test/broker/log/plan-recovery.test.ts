@@ -7,7 +7,9 @@ import {
   type ScannedLog,
 } from "../../../src/broker/log/recover/plan-recovery.js";
 
-/** Each fact of a start with all that it can be. The end of the log is 10; a log start of 12 lies beyond it. */
+/**
+ * Every input of recovery, with its possible values. The log ends at 10, so a log start offset of 12 is beyond the end.
+ */
 const FACTS = {
   clean: ["yes", "no"],
   durable: ["yes", "no"],
@@ -16,20 +18,21 @@ const FACTS = {
   "failed-sync": ["none", "covered-10", "covered-11", "unknown"],
   checkpoint: ["none", "10", "11"],
   cut: ["none", "tail", "doubtful"],
-  damage: ["none", "deleted", "counts"], // below the log start, or above
+  damage: ["none", "deleted", "counts"], // "deleted" is below the log start offset, and "counts" is above it
   start: ["0", "12"],
 } as const;
 type Fact = keyof typeof FACTS;
 type Case = Readonly<Record<Fact, string>>;
 
-/** All combinations that can come about. */
+/** Yields all combinations that can occur. */
 function* cases(): Generator<Case> {
   let all: Partial<Record<Fact, string>>[] = [{}];
   for (const [fact, values] of Object.entries(FACTS))
     all = all.flatMap((one) => values.map((value) => ({ ...one, [fact]: value })));
   for (const one of all as Case[]) {
     if (one.clean === "yes" && one["failed-sync"] !== "none") continue; // a node whose sync fails does not stop cleanly
-    if (one.cut === "doubtful" && one.damage !== "counts") continue; // what may have been acknowledged counts as damaged
+    // data that may have been acknowledged counts as corrupt
+    if (one.cut === "doubtful" && one.damage !== "counts") continue;
     yield one;
   }
 }
@@ -63,7 +66,10 @@ function scanned({ cut, damage, start }: Case): ScannedLog {
   };
 }
 
-/** Rows of a table, by their heads. `-` fits all, `a|b` either, and the first row that fits decides. */
+/**
+ * Parses a decision table whose columns are named in its header. `-` matches any value, `a|b` matches either, and the
+ * first matching row wins.
+ */
 function table(text: string): (one: Case) => string {
   const [heads = [], ...rows] = text
     .trim()
@@ -131,7 +137,7 @@ test("a log that may lack acknowledged records reports a loss", () => {
   expect(failures((one) => String(planRecovery(found(one), scanned(one)).lost) === lost(one))).toEqual([]);
 });
 
-/** In this order, whatever a start has to do. */
+/** The recovery steps in their required order, each with its condition. */
 const STEPS: readonly (readonly [name: string, isDue: (one: Case, lost: boolean) => boolean])[] = [
   ["mark suspect", (one) => hasDamage(one) && !/suspect|all/.test(one.markers)],
   ["mark lost", (one, lost) => lost && !/lost|all/.test(one.markers)],

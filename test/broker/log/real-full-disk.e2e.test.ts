@@ -1,4 +1,7 @@
-/** A log directory and a quorum on one real file system, which another program fills to the last byte. It takes root; FULL_DISK=all adds ext4 and XFS. */
+/**
+ * A log directory and a quorum on one real file system, which another program fills completely. Requires root.
+ * FULL_DISK=all adds ext4 and XFS.
+ */
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,7 +19,7 @@ import { append, headersOf, NOW, openLog, readAll, TOPIC_ID } from "./world.js";
 const MIB = 2 ** 20;
 const KINDS = process.env["FULL_DISK"] === "all" ? ["tmpfs", "ext4", "xfs"] : ["tmpfs"];
 
-/** @returns null where nothing can be mounted */
+/** @returns null if mounting is not possible */
 async function mount(kind: string): Promise<string | null> {
   const folder = fs.mkdtempSync(join(tmpdir(), "kontiki-full-"));
   const [path, image] = [join(folder, "disk"), join(folder, "image")];
@@ -38,7 +41,7 @@ async function mount(kind: string): Promise<string | null> {
   }
 }
 
-/** In rounds, since a sync frees what the file system has held in advance. */
+/** Fills the disk in several rounds, because a sync releases space that the file system has preallocated. */
 async function fill(path: string): Promise<void> {
   const file = fs.openSync(join(path, "filler"), "a");
   for (let round = 0; round < 3; round++) {

@@ -88,7 +88,7 @@ describe("a torn tail and corruption", () => {
     const { log: third, life: last } = await reopened(disk);
     expect(third.recovery).toMatchObject({ damagedAt: 2, lostBelowDurable: true });
 
-    await third.truncateTo(third.intact.end); // as a follower does whose leader has it
+    await third.truncateTo(third.intact.end); // as a follower does if its leader has the batch
     expect(disk.file(LOG).equals(changed.subarray(0, size))).toBe(true);
     expect(disk.file("data/t-0/00000000000000000002.damaged").equals(changed.subarray(size))).toBe(true);
     append(third);
@@ -130,7 +130,8 @@ describe("a torn tail and corruption", () => {
     "an older segment that has lost %s is corrupt there, and no read skips the hole",
     async (lost) => {
       const { disk, life, directory } = await prepared(20, { segmentBytes: 500 });
-      if (lost === "all of it") await directory.checkpoint(); // then a start would not look at it
+      // after a checkpoint, recovery would not scan this segment
+      if (lost === "all of it") await directory.checkpoint();
       life.kill();
       const [, second = "", third = ""] = disk.names("data/t-0").filter((name) => name.endsWith(".log"));
       const whole = disk.file(`data/t-0/${second}`);
@@ -159,7 +160,7 @@ describe("a torn tail and corruption", () => {
     disk.damage(LOG, () => Buffer.from(bytes.subarray(0, bytes.length - 10)));
     const { log } = await reopened(disk);
     expect(log.recovery).toMatchObject({ damagedAt: 4, lostBelowDurable: true, cutBytes: 0 });
-    expect([log.intact.end, append(log)]).toEqual([4, 6]); // its offsets are not given out again
+    expect([log.intact.end, append(log)]).toEqual([4, 6]); // the corrupt batch's offsets are not reused
   });
 
   test("recovery reads only from the checkpoint, and does not detect corruption far below it", async () => {
@@ -178,7 +179,7 @@ describe("a torn tail and corruption", () => {
     const { log: next, life: second } = await reopened(disk, { segmentBytes: 8 << 20 });
     expect([next.end, next.recovery.damagedAt]).toEqual([3001, null]);
 
-    // It is handed out to nobody, and a start that knows of it tells so.
+    // The corrupt batch is never served, and a later startup reports it once it has been detected.
     const plan = (from: number, maxBytes: number) =>
       next.plan(offset(from), { maxBytes, upTo: next.writtenEnd, wholeFirstBatch: true });
     for (const [from, maxBytes, says] of [
@@ -258,7 +259,8 @@ describe("restarts", () => {
       const next = await reopened(disk, {}, false);
       expect([next.directory.cleanShutdown, next.log.recovery.lostBelowDurable]).toEqual([false, true]);
       next.life.kill();
-      expect((await reopened(disk, {}, false)).log.recovery.lostBelowDurable).toBe(true); // its replica has not been told
+      // the loss has not been reported to the replica yet
+      expect((await reopened(disk, {}, false)).log.recovery.lostBelowDurable).toBe(true);
     }
   });
 
@@ -285,7 +287,7 @@ describe("restarts", () => {
     expect((await reopened(disk)).log.recovery.lostBelowDurable).toBe(true);
   });
 
-  /** Of seven records the disk has all and a checkpoint knows six; the eighth is lost with a sync that fails. */
+  /** Seven records are on disk, and a checkpoint covers six of them. The eighth record is lost in a failed sync. */
   async function syncFailed(): Promise<MemoryDisk> {
     const { disk, life, directory, log } = await prepared(3);
     await directory.checkpoint();
@@ -380,7 +382,7 @@ describe("restarts", () => {
     await expect(openLog(failing)).rejects.toThrow("EIO");
     second.kill();
     disk.failSyncs = false;
-    disk.forgetUnsynced(LOG.replace("t-0", "t-1")); // its sync was under way, and nobody was there to hear that it failed
+    disk.forgetUnsynced(LOG.replace("t-0", "t-1")); // this file's sync was in flight, and failed unnoticed
     const third = await reopened(disk);
     expect([third.log.end, (await openLog(third.directory, {}, { partition: 1 })).end]).toEqual([7, 1]);
     third.life.kill();
@@ -401,7 +403,7 @@ describe("restarts", () => {
       await expect(failing()).rejects.toThrow("EIO");
       life.kill();
       disk.failSyncs = disk.failWrites = false;
-      disk.forgetUnsynced(LOG); // its sync was under way, and nobody was there to hear that it failed
+      disk.forgetUnsynced(LOG); // this file's sync was in flight, and failed unnoticed
       const second = await reopened(disk);
       expect(second.log.durableEnd).toBe(7);
       second.life.kill();
@@ -443,11 +445,11 @@ describe("restarts", () => {
   });
 });
 
-/** What was accepted, and how far it must have survived. */
+/** The accepted batches, and the offset up to which they must survive. */
 class Model {
   batches: { readonly base: number; readonly last: number; readonly bytes: Buffer }[] = [];
   start = 0;
-  /** Next sequence of each producer; whoever is not in it begins with a new epoch. */
+  /** The next sequence of each producer. A producer without an entry starts a new epoch. */
   sequences = new Map<bigint, number>();
   producerEpoch = 0;
   mayBeLost = false;
@@ -474,13 +476,13 @@ describe("crashes", () => {
       disk.syncTurns = draw;
       const model = new Model();
       let durable = 0;
-      let kept = 0; // as long as the power stays on
+      let kept = 0; // the offset that must survive unless the power fails
       for (let life = 0; life < 4; life++) {
         const incarnation = new Incarnation(disk);
         if (life > 0 && draw(3) === 0) {
           await crashWhileOpening(disk, draw);
           kept = durable;
-          model.mayBeLost = true; // it may have found damage, and died before it could tell
+          model.mayBeLost = true; // the process may have found corruption and crashed before reporting it
         }
         const directory = await incarnation.open();
         const log = await openLog(directory, CRASHY);
@@ -513,7 +515,7 @@ function checkRecovered(log: PartitionLog, model: Model, durable: number): void 
   expect(log.durableEnd).toBe(log.end);
   expect(log.recovery.damagedAt ?? durable).toBeGreaterThanOrEqual(durable);
   if (log.recovery.damagedAt === null && !model.mayBeLost) expect(log.recovery.lostBelowDurable).toBe(false);
-  model.mayBeLost ||= log.recovery.damagedAt !== null; // and until something was synced again
+  model.mayBeLost ||= log.recovery.damagedAt !== null; // the loss is reported until the next sync
   expect(Number(log.start)).toBe(model.start);
   expect(headersOf(readAll(log))).toEqual(headersOf(model.bytesBetween(model.start, Number(log.end))));
   expect(readAll(log).equals(model.bytesBetween(model.start, Number(log.end)))).toBe(true);
@@ -530,7 +532,10 @@ async function crashWhileOpening(disk: MemoryDisk, draw: (end: number) => number
   disk.powerLoss(draw);
 }
 
-/** Random work. @returns how to ask, at the moment of the crash, how far the log had promised */
+/**
+ * Runs random operations.
+ * @returns a function that gives the offset that the log has guaranteed at the time of the crash
+ */
 async function live(
   life: Incarnation,
   directory: LogDirectory,
@@ -579,7 +584,7 @@ async function live(
   return () => Number(log.durableEnd);
 }
 
-/** Opens the same log without any derived file, and stops it cleanly again: the files must come out the same. */
+/** Opens the same log without its derived files and shuts it down cleanly. The rebuilt files must be identical. */
 async function compareRebuilt(disk: MemoryDisk, model: Model): Promise<void> {
   const bare = new MemoryDisk();
   const wanted = new Map<string, Buffer>();
@@ -601,10 +606,12 @@ async function compareRebuilt(disk: MemoryDisk, model: Model): Promise<void> {
   await directory.close(1n);
   expect(Number(log.start)).toBe(model.start);
   for (const [name, content] of wanted) {
-    if (/index$/.test(name) && !bare.names("data/t-0").includes(name.replace(/\..*$/, ".log"))) continue; // below the start, waiting to be removed
-    if (name.startsWith("leader-epoch") && model.start > 0) continue; // the first epoch's batches are gone with the start
+    // below the log start offset, awaiting deletion
+    if (/index$/.test(name) && !bare.names("data/t-0").includes(name.replace(/\..*$/, ".log"))) continue;
+    // the first epoch's batches were deleted when the log start offset rose
+    if (name.startsWith("leader-epoch") && model.start > 0) continue;
     if (name.startsWith("leader-epoch")) {
-      // An epoch that was noted and left no batch is known to the file alone.
+      // An epoch without batches exists only in the checkpoint file, and cannot be rebuilt.
       const rebuilt = bare.file(`data/t-0/${name}`).toString().split("\n").slice(2);
       for (const line of rebuilt) expect(content.toString().split("\n")).toContain(line);
     } else {

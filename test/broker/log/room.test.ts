@@ -133,7 +133,8 @@ describe("a directory on a small disk", () => {
     await log.maintain({ nowMs: NOW, upTo: offset(30) });
     expect(log.durableStart).toBe(24);
     await synced(log);
-    expect(volume.freeBytes).toBeGreaterThan((24 - 1) * 30 * KIB); // all deleted batches, less the one that has waited
+    // all deleted batches, minus the batch that was waiting
+    expect(volume.freeBytes).toBeGreaterThan((24 - 1) * 30 * KIB);
   });
 
   test("files do not wait for file.delete.delay.ms once disk space is short, and a search in them starts over", async () => {
@@ -147,7 +148,7 @@ describe("a directory on a small disk", () => {
     await sim.until("they are gone", () => volume.freeBytes > MIB + 450 * KIB, 50);
 
     const search = log.findTimestamp(NOW, offset(30));
-    log.parts.state.raiseStart(29); // as a raise does before its checkpoint
+    log.parts.state.raiseStart(29); // the state between raising the log start offset and checkpointing it
     log.parts.logStart.dropSegments();
     const removed = log.parts.logStart.removeDropped();
     expect((await search)?.offset).toBe(29);

@@ -49,7 +49,10 @@ function sent(
   };
 }
 
-/** Appends what the rules let in; tells what they said of each. `refused` was so before any of them. */
+/**
+ * Appends the batches that the rules accept, and returns the decision for each. `refused` is a rejection that preceded
+ * all of these batches.
+ */
 function told(
   batches: readonly (readonly [sequence: number, count: number, epoch: number])[],
   refused: number | null = null,
@@ -222,7 +225,7 @@ describe("idempotence", () => {
     ).toMatchObject({
       error: "INVALID_TXN_STATE",
     });
-    producers.apply(sent(0, 1, 0, 0, { transactional: true }), null, 0); // as a follower takes it
+    producers.apply(sent(0, 1, 0, 0, { transactional: true }), null, 0); // unvalidated, as on a follower
     expect(producers.transactions.first).toBe(0);
     expect(decideBatch(sent(1, 1, 0, 1, { transactional: true }), producers, { origin: "client" }, Infinity).kind).toBe(
       "append",
@@ -243,7 +246,7 @@ describe("idempotence", () => {
         { commit: false, coordinatorEpoch: 3 },
         0,
       ),
-    ).toBeNull(); // an empty one
+    ).toBeNull(); // an empty transaction
   });
 
   test("a coordinator's batches have no sequence and are not validated", () => {
@@ -379,7 +382,7 @@ describe("retention", () => {
       { limit: "retention.ms", from: 5, to: 10, segments: 1, bytes: 100 },
       { limit: "retention.bytes", from: 10, to: 20, segments: 1, bytes: 100 },
     ]);
-    expect(told({ start: 20 })).toEqual([]); // deleted before
+    expect(told({ start: 20 })).toEqual([]); // already below the log start offset
   });
 });
 
@@ -420,7 +423,7 @@ describe("indexes", () => {
   test("a time index returns an offset before which all timestamps are below the target", () => {
     const index = new TimeIndex(100);
     index.append(1000, 105);
-    index.append(900, 108); // not larger: nothing
+    index.append(900, 108); // ignored, because the timestamp does not increase
     index.append(2000, 110);
     expect(index.count).toBe(2);
     expect([999, 1000, 1001, 2000, 2001].map((one) => index.offsetBefore(one))).toEqual([100, 100, 105, 105, 110]);
@@ -453,7 +456,7 @@ describe("the sync scheduler", () => {
       await turns(1);
     };
     await end("b");
-    expect(begun).toEqual(["a", "b", "c"]); // a's next one waits for a
+    expect(begun).toEqual(["a", "b", "c"]); // the next sync of a waits for its current sync
     await end("a");
     expect(begun).toEqual(["a", "b", "c", "a"]);
     await end("c");
@@ -490,7 +493,7 @@ test("read buffers are reused, up to a limit", () => {
   pool.give(one);
   const two = pool.take(1);
   pool.give(two);
-  expect(pool.take(1)).not.toBe(two); // no room was left
+  expect(pool.take(1)).not.toBe(two); // the pool was full
   expect([4096, 4097, 1 << 20].map((bytes) => pool.take(bytes).length)).toEqual([4096, 8192, 1 << 20]);
   expect(() => pool.give(one)).not.toThrow();
   expect(() => pool.give(one)).toThrow("comes back once");

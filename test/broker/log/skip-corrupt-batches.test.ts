@@ -1,4 +1,4 @@
-/** Several batches of one segment are damaged at once, so that no single neighbor can be trusted. */
+/** Several batches of one segment are corrupt at the same time, so no single neighboring batch can be trusted. */
 import assert from "node:assert/strict";
 import { expect, test } from "vitest";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -13,7 +13,7 @@ import { MemoryDisk } from "./memory-disk.js";
 import { batch as newBatch, Incarnation, openLog, synced } from "./world.js";
 
 const bitOf = ({ position }: Batch, byte: number, bit: number) => (position + byte) * 8 + bit;
-/** The low bytes of the base offset are the most frequent, because their flips give plausible values. */
+/** The low bytes of the base offset are chosen most often, because flips there give plausible values. */
 const BYTES = [
   4,
   6,
@@ -95,29 +95,33 @@ test.each([
 
 const KINDS_AND_STOPS = (["plain", "compacted"] as const).flatMap((kind) => STOPS.map((stop) => [kind, stop] as const));
 
-test.each(KINDS_AND_STOPS)("a lowered leader epoch does not cost the batch before it: %s, %s", async (kind, stop) => {
-  const model = await modelOf(kind, stop);
-  const failed: string[] = [];
-  for (const [i, lowered] of model.batches.entries()) {
-    const [earlier, before] = [model.batches[i - 2], model.batches[i - 1]];
-    if (earlier === undefined || before === undefined) continue;
-    const epochBit = bitOf(lowered, 15, Math.log2(lowered.leaderEpoch & -lowered.leaderEpoch));
-    // The batch before it is the first of its segment, or follows a corrupt one.
-    const others = earlier.path === lowered.path ? [bitOf(earlier, 100, 0)] : [];
-    const { log, life } = await flipped(model, stop, lowered.path, epochBit, ...others);
-    if (others.length > 0) await read(log, earlier.baseOffset);
-    const served = await read(log, before.baseOffset);
-    // Without a checkpoint, epochs 8, 9, 8, 9 may as well result from a raised second epoch, so a repair decides.
-    const bytes = served === null && stop === "crash" ? await log.repair.readDoubted(before.baseOffset) : served;
-    if (bytes === null) failed.push(`batch ${i - 1} is corrupt`);
-    else if (!bytes.equals(before.content)) failed.push(`batch ${i - 1} has epoch ${leaderEpochAt(bytes)}`);
-    life.kill();
-  }
-  // In a compacted log, nothing confirms the base offset after a corrupt batch, as for batches 1 and 13. And epochs are
-  // not compared across a gap, so batch 12 counts as raised.
-  const limits = ["batch 1 is corrupt", "batch 12 has epoch 8", "batch 13 is corrupt"];
-  expect(failed).toEqual(kind === "compacted" && stop === "crash" ? limits : []);
-});
+test.each(KINDS_AND_STOPS)(
+  "a lowered leader epoch does not cause the loss of the preceding batch: %s, %s",
+  async (kind, stop) => {
+    const model = await modelOf(kind, stop);
+    const failed: string[] = [];
+    for (const [i, lowered] of model.batches.entries()) {
+      const [earlier, before] = [model.batches[i - 2], model.batches[i - 1]];
+      if (earlier === undefined || before === undefined) continue;
+      const epochBit = bitOf(lowered, 15, Math.log2(lowered.leaderEpoch & -lowered.leaderEpoch));
+      // The preceding batch is the first of its segment, or follows a corrupt batch.
+      const others = earlier.path === lowered.path ? [bitOf(earlier, 100, 0)] : [];
+      const { log, life } = await flipped(model, stop, lowered.path, epochBit, ...others);
+      if (others.length > 0) await read(log, earlier.baseOffset);
+      const served = await read(log, before.baseOffset);
+      // Without a checkpoint, the epochs 8, 9, 8, 9 could also result from a raised second epoch, so only a repair can
+      // decide.
+      const bytes = served === null && stop === "crash" ? await log.repair.readDoubted(before.baseOffset) : served;
+      if (bytes === null) failed.push(`batch ${i - 1} is corrupt`);
+      else if (!bytes.equals(before.content)) failed.push(`batch ${i - 1} has epoch ${leaderEpochAt(bytes)}`);
+      life.kill();
+    }
+    // In a compacted log, nothing confirms the base offset after a corrupt batch (batches 1 and 13). Epochs are also not
+    // compared across a gap, so the epoch of batch 12 counts as raised.
+    const limits = ["batch 1 is corrupt", "batch 12 has epoch 8", "batch 13 is corrupt"];
+    expect(failed).toEqual(kind === "compacted" && stop === "crash" ? limits : []);
+  },
+);
 
 const withoutEpoch = (batch: Buffer) => Buffer.from(batch).fill(0, FIELD_AT.magic - 4, FIELD_AT.magic);
 
@@ -135,27 +139,31 @@ test.each(KINDS_AND_STOPS)("a flipped leader epoch loses no records: %s, %s", as
       }
       life.kill();
     }
-  // Batch 8 gets the epoch that the checkpoint has for the gap before it, which a wrong base offset would explain too.
+  // The flip gives batch 8 the checkpoint's epoch for the preceding gap, which a wrong base offset would also explain.
   expect(failed).toEqual(kind === "compacted" && stop !== "crash" ? ["batch 8, bit 0: batch 8 is salvageable"] : []);
 });
 
-test.each(STOPS)("a batch with a flipped base offset is not doubted in a compacted log: %s", async (stop) => {
-  const model = await modelOf("compacted", stop);
-  const failed: string[] = [];
-  for (const [i, damaged] of model.batches.entries())
-    for (const bit of [0, 1, 2, 3, 4, 5]) {
-      const { log, life } = await flipped(model, stop, damaged.path, bitOf(damaged, 7, bit));
-      log.repair.mark(damaged.baseOffset);
-      for (const { base } of (await log.repair.locate()).flatMap(({ ranges }) => ranges)) {
-        const bytes = await log.repair.readDoubted(base);
-        if (bytes !== null && !model.batches.some(({ content }) => content.equals(bytes))) failed.push(`${i}, ${bit}`);
+test.each(STOPS)(
+  "a flipped base offset in a compacted log is not mistaken for a suspect leader epoch: %s",
+  async (stop) => {
+    const model = await modelOf("compacted", stop);
+    const failed: string[] = [];
+    for (const [i, damaged] of model.batches.entries())
+      for (const bit of [0, 1, 2, 3, 4, 5]) {
+        const { log, life } = await flipped(model, stop, damaged.path, bitOf(damaged, 7, bit));
+        log.repair.mark(damaged.baseOffset);
+        for (const { base } of (await log.repair.locate()).flatMap(({ ranges }) => ranges)) {
+          const bytes = await log.repair.readDoubted(base);
+          if (bytes !== null && !model.batches.some(({ content }) => content.equals(bytes)))
+            failed.push(`${i}, ${bit}`);
+        }
+        life.kill();
       }
-      life.kill();
-    }
-  expect(failed).toEqual([]);
-});
+    expect(failed).toEqual([]);
+  },
+);
 
-test("a doubted batch gets the later of two epochs that a flipped bit explains", async () => {
+test("a batch with a suspect leader epoch gets the later of two epochs that a flipped bit explains", async () => {
   const model = await modelOf("plain", "crash");
   const first = model.batches[4] as Batch; // epochs 1, 4, 4 become 1, 5, 4
   const { log, life } = await flipped(model, "crash", first.path, bitOf(first, 15, 0));
@@ -164,7 +172,7 @@ test("a doubted batch gets the later of two epochs that a flipped bit explains",
   life.kill();
 });
 
-test("a doubted batch is not reported as lost while its segment awaits another scan", async () => {
+test("a batch with a suspect leader epoch is not reported as lost while its segment awaits another scan", async () => {
   const model = await modelOf("plain", "crash");
   const doubted = model.batches[1] as Batch;
   const { log, life } = await flipped(model, "crash", doubted.path, bitOf(doubted, 15, 4));
@@ -176,7 +184,7 @@ test("a doubted batch is not reported as lost while its segment awaits another s
   life.kill();
 });
 
-test.each(STOPS)("a flipped base offset after destroyed bytes costs only its own batch: %s", async (stop) => {
+test.each(STOPS)("a flipped base offset after destroyed bytes loses only its own batch: %s", async (stop) => {
   const model = await modelOf("plain", stop);
   const failed: string[] = [];
   // Batches 6 to 11 are a sealed segment.

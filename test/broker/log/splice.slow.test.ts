@@ -49,11 +49,11 @@ function expectAsWritten(log: PartitionLog, model: Model, where: string): void {
   expect(log.repair.isNeeded, where).toBe(false);
 }
 
-/** Damage to the newest segment looks like a torn write, after which a replica fetches the rest as usual. */
+/** Corruption in the newest segment looks like a torn write, after which a replica fetches the rest as usual. */
 const inClosedSegments = ({ batches }: Model) => batches.filter(({ path }) => path !== batches.at(-1)?.path);
 
 for (const kind of ["plain", "transactional"] as const)
-  test.each(STOPS)(`a ${kind} log is repaired after any damage: %s`, async (stop) => {
+  test.each(STOPS)(`a ${kind} log is repaired after any corruption: %s`, async (stop) => {
     const model = await modelOf(kind, stop);
     for (const [name, damage] of Object.entries(DAMAGES))
       for (const batch of stop === "running" ? model.batches : inClosedSegments(model)) {
@@ -76,7 +76,7 @@ for (const kind of ["plain", "transactional"] as const)
       }
   });
 
-test("a batch that nobody supplies stays corrupt across a restart, and can be repaired later", async () => {
+test("a batch that no replica supplies stays corrupt across a restart, and can be repaired later", async () => {
   const model = await modelOf("transactional", "clean stop");
   for (const batch of inClosedSegments(model)) {
     const where = `offset ${batch.baseOffset}`;

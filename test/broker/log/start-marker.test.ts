@@ -110,7 +110,7 @@ test("segments without indexes are deleted without a marker, and a power loss le
     world.own(before.deleteBelow(offset(12)), "deleting");
     await sim.sleep(1000);
     const { log } = await restart("power");
-    log.repair.skipUnsaved(log.repair.missingOldestEnd ?? log.start); // as the only replica does
+    log.repair.skipUnsaved(log.repair.missingOldestEnd ?? log.start); // as a partition's sole replica does
     expect(log.start).toBeLessThanOrEqual(12);
     expect(headersOf(readAll(log))).toHaveLength(END - log.start);
     await sim.close();

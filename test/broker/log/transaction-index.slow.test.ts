@@ -1,4 +1,6 @@
-/** What a log keeps of ended transactions in files: no reader may take for committed what was aborted, whatever a restart, a truncation or a loss of power did. */
+/**
+ * The transaction index: no reader may see aborted records as committed after a restart, a truncation or a power loss.
+ */
 import { expect, test } from "vitest";
 import { epoch, offset } from "../../../src/platform/base/branded-id-types.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
@@ -8,7 +10,7 @@ import { append, batch, drawsFrom, Incarnation, NOW, openLog, readAll, synced, t
 
 const INDEX = "data/t-0/00000000000000000000.txnindex";
 
-/** One record and its end. @returns the record's offset */
+/** Appends one transactional record and its marker. @returns the record's offset */
 function transact(log: PartitionLog, id: number, commit: boolean, reign = 1): number {
   const producer = { id: BigInt(id), epoch: 0, sequence: 0 };
   const asked = { producerId: producer.id, producerEpoch: 0, epochRises: false };
@@ -47,7 +49,7 @@ test("truncation removes aborted transactions from the index, even after new app
   const { directory, log } = await opened(disk);
   transact(log, 1, false);
   transact(log, 2, false);
-  await log.truncateTo(offset(3)); // the marker of the second
+  await log.truncateTo(offset(3)); // removes the second transaction's marker
   expect([aborted(log), log.unstableFrom(log.end)]).toEqual([[0], 2]);
   expect(decodeAborted(disk.file(INDEX)).map(({ firstOffset }) => firstOffset)).toEqual([0]);
   expect(log.appendEnd({ producerId: 2n, producerEpoch: 0, commit: true, coordinatorEpoch: 0, epochRises: false }, { epoch: epoch(2), nowMs: NOW }).ok).toBe(true); // prettier-ignore
@@ -123,7 +125,7 @@ test.each(Array.from({ length: 100 }, (_, i) => i))(
         if (abort) expected.add(at);
         if (draw(4) === 0) append(log, { valueBytes: 60_000 / 100 });
         if (draw(8) === 0) await synced(log);
-        if (draw(8) === 0) await incarnation.pass(10_000); // checkpoints
+        if (draw(8) === 0) await incarnation.pass(10_000); // lets a checkpoint run
       }
       if (draw(3) === 0) {
         await log.close();

@@ -1,6 +1,6 @@
 /**
- * The rules for transactions in a log, against a model that keeps the whole history and looks through it for each answer: record-format.md §7 and §8 say them
- * in words.
+ * Checks a log's transaction rules (record-format.md §7 and §8) against a model that keeps the whole history and scans
+ * it for each answer.
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -30,7 +30,7 @@ interface Entry {
   readonly base: number;
   readonly last: number;
   readonly transactional: boolean;
-  /** -1 in what a coordinator writes. */
+  /** -1 for batches that a coordinator writes. */
   readonly sequence: number;
   readonly end: { readonly commit: boolean; readonly coordinatorEpoch: number; readonly epochRises: boolean } | null;
 }
@@ -42,10 +42,10 @@ interface Transaction {
   readonly commit: boolean;
 }
 
-/** All that was ever appended. */
+/** Every batch that was ever appended. */
 class History {
   readonly log: Entry[] = [];
-  /** What coordinators were asked about and no marker has come for. */
+  /** The guards of transaction verifications that no marker has ended yet, by producer id. */
   readonly asked = new Map<bigint, VerificationGuard>();
 
   get end(): number {
@@ -74,7 +74,7 @@ class History {
     return { epoch, batches: batches.slice(-5), open, coordinatorEpoch };
   }
 
-  /** Every rule that the batch breaks; none: it is appended. */
+  /** Returns an error for each rule that the batch violates. A batch without errors is appended. */
   objections(
     sent: Entry,
     guard: VerificationGuard | null,
@@ -100,7 +100,8 @@ class History {
     const mayBegin =
       sent.sequence <= (refused ?? Infinity) &&
       (sent.sequence === 0 || !sent.transactional || guard?.epochRises !== true);
-    const unknown = epoch === null || (epoch === sent.epoch && batches.length === 0); // of whom a marker alone is known
+    // also true if only a marker is known for this epoch
+    const unknown = epoch === null || (epoch === sent.epoch && batches.length === 0);
     if (unknown ? !mayBegin : !isNext) broken.add("OUT_OF_ORDER_SEQUENCE_NUMBER");
     return broken;
   }
@@ -128,7 +129,7 @@ const headerOf = (entry: Entry): BatchHeader => ({
 });
 
 const few = fc.nat(2);
-/** Mostly none. */
+/** A shift of -1, 0 or 1, usually 0. */
 const shift = fc.nat(6).map((n) => (n === 0 ? -1 : n === 1 ? 1 : 0));
 const action = fc.oneof(
   { weight: 6, arbitrary: fc.record({ is: fc.constant("send" as const), who: few, shift, jump: fc.nat(9), retry: fc.nat(3), count: few, plain: fc.nat(5), guard: fc.nat(3), refused: fc.nat(9) }) },
@@ -164,7 +165,7 @@ test("batches, markers, last stable offset and aborted transactions match the mo
         const orderFacts = orderFactsWith({ recentlyRejected: refused });
         const verdict = decideBatch(headerOf(entry), producers, { origin, guard, orderFacts }, Infinity);
         const result = verdict.kind === "refused" ? verdict.error : verdict.kind;
-        // A client whose guard has ended gets a retriable error for the same objection.
+        // A client whose verification guard has ended gets a retriable error for the same violation.
         const told = result === "NOT_ENOUGH_REPLICAS" && guard !== null ? "INVALID_TXN_STATE" : result;
         const objections = history.objections(entry, guard, { origin, refused });
         note(told);
@@ -221,7 +222,7 @@ test("batches, markers, last stable offset and aborted transactions match the mo
           const [snapshot, batches] = [encodeSnapshot(producers), encodeBatches(producers)];
           producers = decodeSnapshot(snapshot, 0) ?? new ProducerStateManager();
           expect(restoreBatches(producers, batches)).toBe(true);
-          history.asked.clear(); // who waits for a coordinator has to ask again
+          history.asked.clear(); // a restart discards pending verifications
           note("restart");
         }
         const transactions = history.transactions();
@@ -257,7 +258,8 @@ test("batches, markers, last stable offset and aborted transactions match the mo
 test.each([1, 2, 3])("the oldest of hundreds of open transactions is tracked as each completes, seed %i", (seed) => {
   const draw = drawsFrom(seed);
   const transactions = new OpenTransactions();
-  const open = new Map<number, number>([[1_000, 0]]); // by producer; this one stays open for long
+  // first offset by producer; this transaction stays open for a long time
+  const open = new Map<number, number>([[1_000, 0]]);
   transactions.open(1_000n, 0);
   for (let at = 1; at < 6_000; at++) {
     const who = at === 4_000 ? 1_000 : draw(300);

@@ -10,7 +10,7 @@ import {
 
 type Written = readonly [bytes: number, lastAppendMs: number];
 
-/** Ten offsets a segment. */
+/** Each segment has ten offsets. */
 const log = (name: string, written: readonly Written[], upTo = Infinity) => ({
   name,
   upTo,

@@ -1,4 +1,4 @@
-/** What a log directory remembers of a crash until the controller knows about it. */
+/** A log directory remembers a crash until it has been reported to the controller. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
@@ -66,7 +66,7 @@ test.each<[string, (disk: Disk) => unknown]>([
   ["a damaged last batch", (disk) => edit(disk, SEGMENT, (bytes) => bytes.fill(1, bytes.length - 20))],
   ["a shortened segment", shorten],
   ["a removed segment", (disk) => disk.unlink(SEGMENT)],
-])("%s is a discard of that log alone", async (_, damage) => {
+])("%s counts as discarded data for that log only", async (_, damage) => {
   const { start } = await crashed(3);
   expect((await start(damage)).known()).toEqual({ exists: true, discarded: SECOND_LOG });
 });
@@ -78,20 +78,20 @@ test.each<[string, (disk: Disk) => unknown]>([
   ["an empty file", (disk) => edit(disk, JOURNAL, (b) => b.subarray(0, 0))],
   ["a removed file", (disk) => disk.unlink(JOURNAL)],
   ["no file", (disk) => Promise.all([disk.unlink(JOURNAL), disk.unlink(`${JOURNAL}-2`)])],
-])("a journal with %s is a discard of all logs", async (_, damage) => {
+])("a journal with %s counts as discarded data for all logs", async (_, damage) => {
   const { start } = await crashed(40);
   expect((await start(damage)).known()).toEqual({ exists: true, discarded: "all" });
 });
 
 const endOf = (journal: Buffer): number => decodeJournal(journal).end;
 
-test("a crash survives a clean restart", async () => {
+test("the record of a crash survives a clean restart", async () => {
   const { start } = await crashed(3);
   await (await start()).stop();
   expect((await start()).known()).toEqual({ exists: true, discarded: [] });
 });
 
-test("a discard survives crashes and clean restarts until it is reported", async () => {
+test("the record of discarded data survives crashes and clean restarts until it is reported", async () => {
   const { machine, start } = await crashed(3);
   await start(shorten);
   machine.powerLoss("none");

@@ -1,6 +1,6 @@
 /**
- * What log tests share: a World around a MemoryDisk, settings, and batches. The World is no simulated one since the test says when a timer fires, and what
- * comes between two turns of a sync.
+ * Shared helpers for log tests: a World around a MemoryDisk, settings, and batches. It is not a simulated World,
+ * because each test controls when timers fire and what happens during a sync.
  */
 import { epoch, nodeId, offset, uuid, type Offset } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
@@ -43,13 +43,13 @@ export const SETTINGS: LogSettings = {
   producerExpirationMs: 24 * 3600_000,
 };
 
-/** One incarnation. */
+/** One run of a process, from its start until it is killed. */
 export class Incarnation {
   readonly view: DiskView;
   readonly world: World;
   readonly timers: { readonly atMs: number; readonly fn: () => void; live: boolean }[] = [];
   readonly failures: unknown[] = [];
-  /** What people are told, with its fields. */
+  /** The logged lines, with their fields. */
   readonly lines: { readonly [field: string]: unknown }[] = [];
   nowMs = 0;
   halted: string | null = null;
@@ -140,7 +140,7 @@ export class Incarnation {
   }
 }
 
-/** In this thread, a turn later. */
+/** A worker that runs each job in this thread, one event loop turn later. */
 function workerHere(): OwnWorker {
   const memory: OffloadMemory = new Map();
   let before: Promise<unknown> = Promise.resolve();
@@ -205,7 +205,7 @@ export function batch(wish: BatchWish = {}): Uint8Array {
   });
 }
 
-/** What compaction leaves of a batch where its offsets alone count. */
+/** A batch without records, as compaction leaves it to preserve an offset range. */
 export function emptyBatch(place: { readonly base?: number; readonly count?: number } = {}): Uint8Array {
   const nobody = { producerId: -1n, producerEpoch: -1, baseSequence: -1 };
   const times = { baseTimestamp: -1, maxTimestamp: -1 };

@@ -1,4 +1,4 @@
-/** How a batch finds the leader that appends it. */
+/** How a produced batch is routed to the partition leader that appends it. */
 import { randomBytes } from "node:crypto";
 import { afterEach, expect, test, vi } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";

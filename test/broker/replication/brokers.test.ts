@@ -52,7 +52,7 @@ describe("brokers that replicate", () => {
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
     expect((await cluster.produce(1, id, ["kept"])).error).toBe("NONE");
-    // 1 is cut off from the feed and, as the others follow somebody else now, from its followers.
+    // Broker 1 receives no metadata, and its followers now fetch from the new leader.
     const old = cluster.broker(1);
     old.coordination.hears = false;
     cluster.fence(1);
@@ -120,14 +120,15 @@ describe("brokers that replicate", () => {
     const id = cluster.topic("t", RF3);
     await cluster.until(() => [1, 2, 3].every((broker) => cluster.state(broker).role !== "offline"), "roles");
     const { coordination } = cluster.broker(1);
-    await expect(cluster.consume(1, id, { from: 2n })).rejects.toThrow("OFFSET_OUT_OF_RANGE"); // nobody can have read that
+    // no consumer can have reached this offset
+    await expect(cluster.consume(1, id, { from: 2n })).rejects.toThrow("OFFSET_OUT_OF_RANGE");
     coordination.hears = false;
     cluster.fence(1);
     for (const value of ["a", "b"]) expect((await cluster.produce(2, id, [value])).error).toBe("NONE");
     expect(await cluster.consume(2, id, { from: 1n })).toEqual(["b"]);
     await expect(cluster.consume(1, id, { from: 2n })).rejects.toThrow("NOT_LEADER_OR_FOLLOWER");
     await expect(cluster.consume(1, id, { from: 0n, lastFetchedEpoch: 1 })).rejects.toThrow("NOT_LEADER_OR_FOLLOWER");
-    expect(await cluster.consume(1, id)).toEqual([]); // what it has is still true
+    expect(await cluster.consume(1, id)).toEqual([]); // reads within its own log are still valid
   });
 
   test("below min.insync.replicas nothing is written with acks=all, and pending writes are not acknowledged", async () => {
@@ -231,7 +232,7 @@ describe("brokers that replicate", () => {
     await cluster.until(() => cluster.broker(3).manager.inspect().partitions.length === 0, "3 knows nothing of it");
     const { manager } = cluster.broker(3);
     const strays = async () => (await manager.describeDirectories())[0]?.strays.length;
-    while ((await strays()) === 0) await cluster.sim.sleep(5); // until 3 has set it aside
+    while ((await strays()) === 0) await cluster.sim.sleep(5);
     expect(await strays()).toBe(1);
     const fresh = cluster.topic("t", RF3);
     await cluster.until(() => [1, 2, 3].every((broker) => cluster.state(broker).epoch === 0), "created again");
@@ -418,7 +419,8 @@ describe("brokers that replicate", () => {
     }
     const more = cluster.produce(1, slow, ["third"], { timeoutMs: 60_000 });
     expect(acknowledged).toBe(false);
-    expect(cluster.state(2, "slow")).toMatchObject({ durableEnd: 1, end: 2 }); // what comes after it is not even sent
+    // the third batch is not even sent to the follower
+    expect(cluster.state(2, "slow")).toMatchObject({ durableEnd: 1, end: 2 });
     release();
     expect((await waiting).error).toBe("NONE");
     expect((await more).error).toBe("NONE");
@@ -457,7 +459,7 @@ describe("brokers that replicate", () => {
     let sent = 0;
     let admitted: PromiseLike<void> | null = null;
     for (; admitted === null && sent < 100; sent++) admitted = send();
-    expect(sent).toBe(17); // 16 MiB, and what went over it
+    expect(sent).toBe(17); // 16 MiB, plus the batch that exceeded the limit
     let room = false;
     const settled = admitted?.then(() => (room = true));
     expect((await cluster.produce(1, fast, ["another log has room"])).error).toBe("NONE");
@@ -469,10 +471,11 @@ describe("brokers that replicate", () => {
 
   test("records are not resent to a follower before it reports its next fetch offset", async () => {
     cluster = await HandCluster.make([1, 2]);
-    cluster.broker(2).coordination.hears = false; // it never learns of the topic: a fetch of its own, still on its way, would end the session of ours
+    // broker 2 must not learn of the topic: its own in-flight fetch would replace the test's fetch session
+    cluster.broker(2).coordination.hears = false;
     const id = cluster.topic("t", { replicas: [1, 2], partitions: 2 });
     await cluster.until(() => cluster.broker(1).manager.inspect().leaders === 2, "leads both");
-    cluster.kill(2); // we speak in its name
+    cluster.kill(2); // the test fetches as broker 2
     expect((await cluster.produce(1, id, ["a"], { acks: 1 })).error).toBe("NONE");
     const { fetches, coordination } = cluster.broker(1);
     const known = coordination.image.broker(nodeId(2));
@@ -532,9 +535,10 @@ describe("brokers that replicate", () => {
     };
     expect(await fetch([0, 1].map((partition) => ({ partition, at: 0n, epoch: -1 })))).toEqual([0]);
     expect((await cluster.produce(1, id, ["b"], { acks: 1 })).error).toBe("NONE");
-    expect(await fetch([])).toEqual([]); // its disk is still busy with the first
+    expect(await fetch([])).toEqual([]); // the follower is still syncing the first batch
     expect(await fetch([{ partition: 0, at: 1n, epoch: 0 }])).toEqual([0]);
-    expect(await fetch([{ partition: 0, at: 1n, epoch: 0 }])).toEqual([0]); // named again: it has lost what we sent
+    // listing the same offset again means that the follower lost the records
+    expect(await fetch([{ partition: 0, at: 1n, epoch: 0 }])).toEqual([0]);
   });
 
   test("many partitions move between leaders again and again, and every log agrees", async () => {

@@ -1,6 +1,6 @@
 /**
- * Brokers that replicate in simulated time, each on a machine of its own, under a controller that the test plays by hand: it writes metadata records, and
- * decides ISR changes by compare-and-set as the real one does.
+ * Brokers that replicate in simulated time, each on its own machine. The test acts as the controller: it writes
+ * metadata records, and decides ISR changes by compare-and-set like the real controller.
  */
 import { jobs } from "../../../src/node/simulation-worker-jobs.js";
 import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
@@ -59,7 +59,7 @@ class HandCoordination implements Coordination {
   readonly listeners: ImageListener[] = [];
   readonly lost: { readonly topicId: Uuid; readonly partition: number }[] = [];
   readonly ends: unknown[] = [];
-  /** False: this broker hears nothing of the feed. */
+  /** If false, this broker receives no metadata updates. */
   hears = true;
 
   constructor(
@@ -115,7 +115,7 @@ class HandCoordination implements Coordination {
   }
 }
 
-/** The broker's answers to Fetch, from requests that are decoded already. */
+/** Handles already decoded Fetch requests for a broker. */
 class Fetches {
   constructor(readonly services: FetchServices) {}
 
@@ -151,21 +151,24 @@ export class HandCluster {
   readonly sim = new LiveSimulation();
   image = ClusterImage.empty;
   readonly brokers = new Map<number, HandBroker>();
-  /** Settings of all brokers, by Kafka's names. */
+  /** Settings of all brokers, keyed by Kafka's config names. */
   readonly settings = new Map<string, number>();
-  /** False: leaders are of a build that lets a follower's fetch wait for its time, whatever comes behind it. */
+  /**
+   * If false, leaders act like an older build, where a follower's fetch waits until its timeout even if another request
+   * is queued behind it.
+   */
   hurries = true;
-  /** What brokers register with. */
+  /** The rack that each broker registers with. */
   readonly racks = new Map<number, string>();
   featureLevel = 1;
-  /** What coordinators say of transactions. */
+  /** Stands in for transaction verification by the coordinators. */
   verify: TransactionVerifier["verify"] = () => Promise.resolve("NONE");
   registry: SchemaRegistry = { call: () => Promise.reject(new Error("this test has no schema registry")) };
-  /** Sees what a follower reports to this leader, and may change it; null loses it. */
+  /** Intercepts a follower's report to this leader, and may change it. Returning null drops the report. */
   onReport: (leader: number, report: TailReport) => TailReport | null = (_, report) => report;
   #position = 0n;
   #names = 0;
-  /** Lets a test hold a file's sync, or lose answers of the controller. */
+  /** Lets a test delay a file's sync, or drop controller responses. */
   onSync: (broker: number, path: string) => Promise<void> | null = () => null;
   onAlterIsr: (outcomes: readonly IsrOutcome[]) => Promise<readonly IsrOutcome[]> = (outcomes) =>
     Promise.resolve(outcomes);
@@ -187,7 +190,9 @@ export class HandCluster {
     return broker;
   }
 
-  /** Starts an incarnation on the broker's own disk: port open, logs open, then registered and unfenced. */
+  /**
+   * Starts a broker process on its existing disk: opens the port and the logs, then registers and unfences the broker.
+   */
   async start(number: number, options: { readonly fenced?: boolean } = {}): Promise<HandBroker> {
     const id = nodeId(number);
     const machine = this.sim.machine(`n${number}`);
@@ -259,13 +264,15 @@ export class HandCluster {
     this.write([{ kind: "broker-changed", id, epoch: coordination.brokerEpoch ?? 0n, fenced: false, stopping: false }]);
   }
 
-  /** What a broker does that was fenced while it was frozen: the same incarnation, a new epoch and secret. */
+  /**
+   * Re-registers a broker as after it was fenced during a freeze: the same incarnation, with a new epoch and secret.
+   */
   registerAgain(number: number): void {
     const { id, coordination, world } = this.broker(number);
     const known = this.image.broker(id);
     if (known === null) throw new Error("not registered");
     const epoch = this.#position + 1n;
-    coordination.brokerEpoch = epoch; // the controller's answer comes before the feed
+    coordination.brokerEpoch = epoch; // the controller's response arrives before the metadata update
     this.write([
       {
         kind: "broker-registered",
@@ -289,7 +296,7 @@ export class HandCluster {
     broker.machine.crash();
   }
 
-  /** Out of every ISR but the last place, leaders moved. */
+  /** Removes the broker from every ISR, unless it is the last member, and moves its leaderships. */
   fence(number: number): void {
     const id = nodeId(number);
     const registered = this.image.broker(id);
@@ -430,7 +437,7 @@ export class HandCluster {
     return outcome;
   }
 
-  /** What a consumer gets from the leader, from the start. */
+  /** Consumes from the leader, by default from the start of the log. */
   async consume(
     on: number,
     topicId: Uuid,
@@ -470,7 +477,7 @@ export class HandCluster {
     return values;
   }
 
-  /** The whole of a replica's log, committed or not. */
+  /** The state of a replica's whole log, including uncommitted records. */
   state(
     on: number,
     topic = "t",
@@ -489,12 +496,12 @@ export class HandCluster {
     return found;
   }
 
-  /** What the broker's own clock says. */
+  /** The broker's own wall clock time. */
   wallMs(on: number): number {
     return this.broker(on).world.clock.wallMs();
   }
 
-  /** Waits for something to come true; gives up when a node has ended by a fault, or after a minute. */
+  /** Waits until the condition holds. Fails if a node halts with an error, or after a minute. */
   async until(holds: () => boolean, what: string): Promise<void> {
     const fault = () => this.sim.halts.find((one) => one.cause !== undefined);
     await this.sim.until(
@@ -504,7 +511,7 @@ export class HandCluster {
         try {
           return holds();
         } catch {
-          return false; // what is asked about may not be there yet
+          return false; // the state that the condition reads may not exist yet
         }
       },
       60_000,
@@ -513,7 +520,7 @@ export class HandCluster {
     if (halt !== undefined) throw new Error(`a node halted: ${halt.reason}`, { cause: halt.cause });
   }
 
-  /** What a broker's listener does, for two APIs and the tail: one request after the other. */
+  /** A minimal broker listener for two APIs and tail replication. It handles one request at a time. */
   #serve(broker: HandBroker, connection: Connection): void {
     broker.connections.add(connection);
     const splitter = new FrameSplitter(1 << 26);
@@ -582,7 +589,7 @@ export class HandCluster {
   }
 }
 
-/** Syncs of files wait for what `hold` gives. */
+/** Wraps a disk so that each file sync waits for the promise that `hold` returns. */
 function holdSyncs(disk: Disk, hold: (path: string) => Promise<void> | null): void {
   const open = disk.open.bind(disk);
   disk.open = (path, options) => {

@@ -1,10 +1,10 @@
-/** What each cleanup.policy lets go: by time and size, and by DeleteRecords. */
+/** What retention by time, retention by size and DeleteRecords delete under each cleanup.policy. */
 import { afterEach, expect, test } from "vitest";
 import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { HandCluster } from "./brokers.js";
 
-/** Retention has looked at each log many times by then. */
+/** Long enough for retention to check each log many times. */
 const ROUNDS_MS = 1_000;
 
 let cluster: HandCluster;

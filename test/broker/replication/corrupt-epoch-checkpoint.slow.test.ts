@@ -6,7 +6,7 @@ import { range, T0, TieredStage } from "../tier/tiered-stage.js";
 const PATH = "/data/t-0/leader-epoch-checkpoint";
 const ACKS_1 = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
 
-test.each([1, 8])("a flipped bit in the leader's checkpoint costs none of its epoch's %i records", async (count) => {
+test.each([1, 8])("a flipped bit in the leader's checkpoint loses none of its epoch's %i records", async (count) => {
   const stage = await TieredStage.make({ "remote.storage.enable": "false" }, [1, 2]);
   await stage.write(2);
   const former = stage.cluster.node(1);

@@ -1,4 +1,4 @@
-/** A cluster in simulated time with one partition, t-0, whose replicas a test loses or damages. */
+/** A cluster in simulated time with one partition, t-0, whose replicas a test removes or corrupts. */
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
@@ -15,7 +15,7 @@ export class DamagedCluster extends LiveCluster {
   declare cluster: SimCluster;
   /** A node that stays up. */
   entry = 1;
-  /** Separates the key from the value in what `write` takes. */
+  /** Separates the key from the value in the arguments of `write`. */
   keySeparator: string | null = null;
 
   static async make(nodes: number, settings: Settings = {}, coordination: "raft" | "zookeeper" = "raft") {
@@ -44,7 +44,7 @@ export class DamagedCluster extends LiveCluster {
     return ids;
   }
 
-  /** A batch each. */
+  /** Writes each value as its own batch. */
   async write(...values: readonly string[]): Promise<void> {
     async function* input(value: string) {
       yield await Promise.resolve(Buffer.from(`${value}\n`));
@@ -54,7 +54,7 @@ export class DamagedCluster extends LiveCluster {
     });
   }
 
-  /** As `offset:value`. */
+  /** Returns the records in the form `offset:value`. */
   async read(from: StartAt = "beginning"): Promise<readonly string[]> {
     const read: string[] = [];
     await this.run((client) =>
@@ -97,7 +97,7 @@ export class DamagedCluster extends LiveCluster {
     );
   }
 
-  /** @param batch from the end if negative */
+  /** @param batch counted from the end if negative */
   flip(
     id: number,
     { batch, byte, bit }: { readonly batch: number; readonly byte: number; readonly bit: number },
@@ -111,7 +111,7 @@ export class DamagedCluster extends LiveCluster {
     if (!disk.flipBit(path, position + byte, bit)) throw new Error(`node ${id} has no batch ${batch}`);
   }
 
-  /** Until it is started again. */
+  /** The node stays down until the test starts it again. */
   async stopNode(id: number, how: "clean" | "kill" = "kill"): Promise<void> {
     const node = this.cluster.node(id);
     if (how === "clean") node.stop();

@@ -1,4 +1,4 @@
-/** Topics that demand registered schemas, on a simulated broker whose registry the test plays. */
+/** Topics that require registered schemas, on a simulated broker with a fake schema registry. */
 import { expect, onTestFinished, test } from "vitest";
 import { REMEMBERED_MS } from "../../../src/broker/replication/leader/rejected-sequences.js";
 import { REGISTERED_LIMITS } from "../../../src/broker/schemas/produced-schema-check.js";
@@ -25,7 +25,10 @@ const ofIds = (...ids: number[]) => batch(ids.map((id) => ({ value: framed(id) }
 const sequenced = (sequence: number, id: number) =>
   batch([{ value: framed(id) }], { producer: { id: 7n, epoch: 0, sequence } });
 
-/** Topic t demands schemas, and topic free does not. Schema 1 is of t's values, and 2 of its keys. */
+/**
+ * The topic `t` requires schemas, and the topic `free` does not. Schema 1 is registered for the values of `t`, and
+ * schema 2 for its keys.
+ */
 async function stage(parts = ["value"]) {
   const cluster = await HandCluster.make([1]);
   onTestFinished(() => cluster.end());

@@ -7,7 +7,7 @@ import { end, send } from "./transactional-clients.js";
 
 const DISK_BYTES = 4 * 2 ** 20;
 const VALUE = "x".repeat(32 * 1024);
-/** So many records fill a disk. */
+/** The number of records that fills a disk. */
 const DISKFUL = DISK_BYTES / VALUE.length;
 const DELETE = { [UNDER_PRESSURE]: "delete" };
 
@@ -33,7 +33,7 @@ async function topic(name: string, settings: Settings, replicas = [1]): Promise<
   return id;
 }
 
-/** @returns how many were refused */
+/** @returns the number of rejected records */
 async function write(id: Uuid, count: number): Promise<number> {
   let refused = 0;
   for (let i = 0; i < count; i++) {
@@ -75,7 +75,7 @@ test.each<Settings>([
 });
 
 test.each<Settings>([{ "retention.bytes": "1000000" }, DELETE])(
-  "a full disk takes records within a second of %j",
+  "a full disk accepts records within a second of %j",
   async (settings) => {
     await start([1]);
     const id = await topic("t", { "internal.segment.bytes": "200000" });
@@ -100,7 +100,7 @@ test("expired segments are deleted first, without waiting for the retention chec
 
 const kept = () => (cluster.state(1).end - cluster.state(1).start) / DISKFUL;
 
-/** Each half second, as the disk's other user sees fit. */
+/** Runs `change` every half second, to simulate another program that uses the disk. */
 async function meddle(times: number, change: () => void): Promise<void> {
   for (let i = 0; i < times; i++) {
     change();
@@ -114,7 +114,7 @@ test("deletion stops at a quarter of the disk if another program consumes all fr
   const id = await topic("t", DELETE);
   await write(id, 0.6 * DISKFUL);
   const fill = (times: number) => meddle(times, () => volume(1).leaveFree(200_000));
-  await fill(10); // so does a file system look that reports freed room late
+  await fill(10); // a file system that reports freed space late looks the same
   expect(kept()).toBeGreaterThan(0.3);
   await fill(200);
   expect(kept()).toBeGreaterThanOrEqual(0.25);
@@ -151,7 +151,7 @@ test("stopped deletion is retried after the disk has had ample free space", asyn
   const snapshot = vi.spyOn(volume(1), "freeBytes", "get").mockReturnValue(900_000);
   await meddle(100, () => undefined);
   snapshot.mockRestore();
-  volume(1).leaveFree(700_000); // the snapshot stays
+  volume(1).leaveFree(700_000); // the snapshot still holds its space
   alter("other", { "retention.ms": "1" });
   await cluster.until(() => cluster.broker(1).directory.space.level === "ample", "ample");
   expect(await write(id, DISKFUL)).toBe(0);

@@ -10,7 +10,7 @@ import type { World } from "../../../src/platform/world/world.js";
 
 const WAIT_MS = 500;
 let nowMs: number;
-/** Bytes that slowed replicas may fetch; Infinity without a throttle. */
+/** Bytes that throttled replicas may still fetch, or Infinity without a throttle. */
 let left: number;
 let signal: ReplicaChangeNotifier;
 let partitions: Map<string, FollowedPartition>;
@@ -24,7 +24,7 @@ beforeEach(() => {
   const throttle = { left: () => left, slowsReplica: () => true, waitMs: () => 100 };
   session = new FetchSessionHandler(
     {
-      world: { clock: { nowMs: () => nowMs } } as World, // what a session uses of it
+      world: { clock: { nowMs: () => nowMs } } as World, // a session uses only the clock
       coordination: { brokerEpoch: 7n } as Coordination,
       nodeId: nodeId(2),
       settings: { number: (name) => (name === "replica.fetch.wait.max.ms" ? WAIT_MS : 1_000) },
@@ -34,7 +34,7 @@ beforeEach(() => {
   );
 });
 
-/** A replica whose log stands at 0, and is moved by hand. */
+/** Adds a replica whose log end offset starts at 0 and is advanced by the test. */
 function follow(partition: number): { one: FollowedPartition; end: number; busy: boolean; durable: boolean } {
   const state = { end: 0, busy: false, durable: true };
   const key = `${NO_UUID}/${partition}`;
@@ -62,7 +62,7 @@ function unfollow({ one }: { readonly one: FollowedPartition }): void {
   one.leave();
 }
 
-/** One request, and an answer that has nothing. */
+/** Builds one request and applies an empty response. */
 function round(sessionId = 9): { listed: string[]; forgotten: string[]; maxWaitMs: number } | null {
   const request = session.nextRequest();
   if (request === null) return null;
@@ -121,7 +121,7 @@ test("a truncated partition is listed again, even if its fetch offset is unchang
   round();
   a.busy = true;
   session.listAgain(a.one.replica.key);
-  expect(round()).toBeNull(); // nobody else to ask for
+  expect(round()).toBeNull(); // no other partition needs fetching
   a.busy = false;
   signal.emit(a.one.replica);
   expect(round()).toMatchObject({ listed: ["0 at 0"] });

@@ -1,4 +1,7 @@
-/** What a reader's fetch waits for (`minBytes`, KIP-74's limits). The waits are longer than the tests may take: only a reason ends them. */
+/**
+ * When a consumer's fetch completes (`minBytes` and the limits of KIP-74). The wait times exceed the test timeout, so a
+ * fetch cannot complete by timing out.
+ */
 import { afterEach, expect, test } from "vitest";
 import { epoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { FetchOutcome } from "../../../src/broker/replication/request-types.js";
@@ -19,7 +22,7 @@ async function withBatches(count: number, settings: { readonly [name: string]: s
   return id;
 }
 
-/** @returns bytes of each partition asked for */
+/** @returns the number of bytes returned for each requested partition */
 async function fetched(answer: Promise<FetchOutcome>): Promise<readonly number[]> {
   const { partitions, release } = await answer;
   release();
@@ -56,7 +59,7 @@ function fetch(
   );
 }
 
-/** What is due at once: an answer that waits is a fault, and not a test that never ends. */
+/** Expects an immediate response, so that a delayed response fails the test instead of hanging it. */
 async function atOnce(answer: Promise<readonly number[]>): Promise<readonly number[]> {
   let bytes: readonly number[] | null = null;
   void answer.then((found) => (bytes = found));
@@ -70,13 +73,13 @@ test("a fetch whose MinBytes equals the partition or response limit completes wh
     for (const limit of [{ partitionMaxBytes: MAX_BYTES }, { maxBytes: MAX_BYTES }]) {
       const [bytes] = await atOnce(fetch(id, { minBytes, ...limit }));
       expect(bytes).toBeGreaterThan(2 * VALUE.length);
-      expect(bytes).toBeLessThan(MAX_BYTES); // whole batches, so never quite so much
+      expect(bytes).toBeLessThan(MAX_BYTES); // only whole batches are returned, so the limit is not reached exactly
     }
   }
 });
 
 test("records in an older segment are served immediately", async () => {
-  const id = await withBatches(5, { "internal.segment.bytes": "10000" }); // three and two
+  const id = await withBatches(5, { "internal.segment.bytes": "10000" }); // segments of three and two batches
   const [bytes] = await atOnce(fetch(id, { minBytes: 1 << 20 }));
   expect(bytes).toBeGreaterThan(5 * VALUE.length);
 });
@@ -96,7 +99,7 @@ test("an empty batch does not complete a fetch: it is returned at the timeout, o
   const id = await withBatches(0);
   const log = cluster.broker(1).manager.leaderLog("t", 0, epoch(cluster.state(1).epoch));
   expect(log?.append(emptyBatch()).ok).toBe(true);
-  const only = { minBytes: 1, partitionMaxBytes: 10 }; // the first batch comes even if it is too large
+  const only = { minBytes: 1, partitionMaxBytes: 10 }; // the first batch is returned even if it exceeds the limit
   await cluster.until(() => cluster.state(1).highWatermark === 1, "it is committed");
   expect(await fetch(id, { ...only, maxWaitMs: 0 })).toEqual([emptyBatch().length]);
   const answer = fetch(id, only);

@@ -23,10 +23,11 @@ test("a follower backs off until the leader knows its registration, and then joi
     return fetch(...args);
   };
   await cluster.start(2);
-  refusedAt.length = 0; // a change of brokers, as its own start is, ends a wait
+  refusedAt.length = 0; // ignore earlier attempts: any broker change, including this start, ends the backoff
   await cluster.until(() => refusedAt.length === 6, "refused six times");
   const waits = refusedAt.slice(1).map((at, i) => at - (refusedAt[i] ?? 0));
-  [30, 60, 120, 240, 375].forEach((leastMs, i) => expect(waits[i]).toBeGreaterThanOrEqual(leastMs)); // 40 ms doubled, three quarters of it at least, up to 500
+  // the backoff doubles from 40 ms up to 500 ms, and each wait is at least 75 % of it
+  [30, 60, 120, 240, 375].forEach((leastMs, i) => expect(waits[i]).toBeGreaterThanOrEqual(leastMs));
   expect(cluster.partition(id).isr).toEqual([1]);
   knows = true;
   await cluster.until(() => cluster.partition(id).isr.length === 2, "2 joins");
@@ -57,7 +58,7 @@ test("a follower with an empty log survives a batch with an invalid offset from 
   expect(await manager.deleteRecords({ topicId: id, partition: 0 }, { before: 1n, timeoutMs: 5_000 })).toEqual({
     error: "NONE",
     lowWatermark: 1n,
-  }); // within the batch
+  }); // the new log start offset is inside the batch
   let spoiled = 0;
   const fetch = fetches.fetch.bind(fetches);
   fetches.fetch = async (...args) => {

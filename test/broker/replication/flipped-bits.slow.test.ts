@@ -1,4 +1,7 @@
-/** A flipped bit outside a batch's checksum, in a whole cluster. test/broker/log/flipped-bits.slow.test.ts goes through all bits. */
+/**
+ * A flipped bit outside a batch's checksum, in a whole cluster. test/broker/log/flipped-bits.slow.test.ts covers all
+ * bits.
+ */
 import { afterEach, expect, test } from "vitest";
 import { DamagedCluster } from "./damaged-cluster.js";
 
@@ -29,7 +32,7 @@ test.each([
   ["length", 0],
   ["leader epoch", 3],
 ] as const)(
-  "a leader finds a wrong %s when a follower reads it, which gets the batch from another replica",
+  "a leader detects a wrong %s when a follower fetches, and the batch comes from another replica",
   async (field, batch) => {
     stage = await DamagedCluster.make(4);
     const [leader = 0, other = 0, behind = 0] = await stage.create(3);
@@ -111,7 +114,7 @@ test("a leader that found corruption as the only replica is repaired by a return
   await stage.write(...VALUES);
   await stage.stopNode(first);
   await stage.stopNode(second, "clean");
-  await stage.startNode(second); // what this process has not written is checked when it is read
+  await stage.startNode(second); // after a restart, existing batches are verified when they are read
   await stage.inSync(1);
   stage.flip(second, { batch: 2, byte: 65, bit: 0 });
   await expect(stage.read()).rejects.toThrow("KAFKA_STORAGE_ERROR");

@@ -1,4 +1,4 @@
-/** What followers' fetches cost their leader under load, in simulated time. */
+/** The cost of follower fetches for a leader under load, in simulated time. */
 import { afterEach, expect, test, vi } from "vitest";
 import { HandCluster } from "./brokers.js";
 

@@ -23,7 +23,7 @@ import type { World } from "../../../src/platform/world/world.js";
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const LAG_MS = 1_000;
 
-/** A clock that is moved by hand, and the calls of one broker to a controller that answers when it is told to. */
+/** A manual clock, and one broker's calls to a controller that responds when the test decides. */
 class Bench {
   nowMs = 0;
   timers: { atMs: number; fn: () => void }[] = [];
@@ -32,7 +32,7 @@ class Bench {
     readonly answer: (outcomes: readonly IsrOutcome[]) => void;
   }[] = [];
   readonly fenced = new Set<NodeId>();
-  /** Broker epochs that are not 1. */
+  /** Broker epochs that differ from the default of 1. */
   readonly registered = new Map<NodeId, bigint>();
   readonly proposals: IsrProposals;
 
@@ -52,7 +52,7 @@ class Bench {
       logger: { info: nothing },
       events: { notePartition: nothing },
       own: (promise: Promise<unknown>) => void promise,
-    } as unknown as World; // what proposals use of it
+    } as unknown as World; // ISR proposals use no other member
     const coordination = {
       brokerEpoch: 1n,
       peers: new PeerReports(),
@@ -80,7 +80,7 @@ class Bench {
     for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Time passes, timer by timer. @returns how many fired */
+  /** Advances time, firing timers in order. @returns the number of timers that fired */
   async pass(ms: number): Promise<number> {
     const end = this.nowMs + ms;
     let fired = 0;
@@ -97,7 +97,7 @@ class Bench {
     return fired;
   }
 
-  /** A partition led by 1. */
+  /** Creates a partition that broker 1 leads. */
   partition(
     index: number,
     isr: readonly NodeId[],
@@ -148,7 +148,7 @@ class Bench {
     };
   }
 
-  /** Applies everything that this call asks for. */
+  /** Accepts all ISR changes of this call. */
   accept(call: number): void {
     const { changes, answer } = this.calls[call] as Bench["calls"][number];
     answer(
@@ -206,7 +206,8 @@ describe("partitions do not wait for each other", () => {
         expect(bench.calls[call]?.changes).toMatchObject([
           { partition: 0, partitionEpoch: 10, isr: [{ id: 1 }, { id: 2 }, { id: 3 }] },
         ]);
-        expect(stuck.view.proposed).toEqual([one, two, three]); // both sets count meanwhile
+        // meanwhile, both the old and the proposed ISR count for the high watermark
+        expect(stuck.view.proposed).toEqual([one, two, three]);
         bench.refuse(call, error);
         await bench.settle();
       }
@@ -239,14 +240,16 @@ describe("partitions do not wait for each other", () => {
     const partition = bench.partition(0, [one]);
     partition.fetch(two, 10);
     await bench.settle();
-    settleIsr(partition.view, { isr: [one, two], partitionEpoch: 11, recovering: false }); // the feed is faster
+    // the metadata update arrives before the response
+    settleIsr(partition.view, { isr: [one, two], partitionEpoch: 11, recovering: false });
     partition.fetch(three, 10);
     await bench.settle();
     expect(bench.calls[1]?.changes).toMatchObject([{ partitionEpoch: 11, isr: [{ id: 1 }, { id: 2 }, { id: 3 }] }]);
     bench.accept(0);
     await bench.settle();
     expect(partition.view).toMatchObject({ isr: [one, two], proposed: [one, two, three] });
-    expect(bench.calls.length).toBe(2); // it was not dropped and asked for anew, with a moment between in which 3 did not count
+    // the proposal was not dropped and resent, which would have briefly excluded broker 3
+    expect(bench.calls.length).toBe(2);
     bench.accept(1);
     await bench.settle();
     expect(partition.view).toMatchObject({ isr: [one, two, three], proposed: null });
@@ -274,7 +277,7 @@ describe("timers", () => {
     await bench.pass(LAG_MS * 2);
     expect(bench.timers).toEqual([]);
     bench.nowMs = 10_000;
-    partition.view.followers.forEach((follower) => (follower.caughtUpMs = 10_000)); // as onOwnAppend notes it
+    partition.view.followers.forEach((follower) => (follower.caughtUpMs = 10_000)); // as onOwnAppend does
     partition.end = 11;
     partition.fetch(two, 11);
     expect(await bench.pass(LAG_MS)).toBe(0);
@@ -349,7 +352,10 @@ describe("timers", () => {
   });
 });
 
-/** The controller's side of one partition: it decides by compare-and-set, and its answers and its feed come in any order. */
+/**
+ * The controller's side of one partition. It decides by compare-and-set, and its responses and metadata updates arrive
+ * in any order.
+ */
 class Controlled {
   isr: readonly NodeId[] = [one, two, three];
   partitionEpoch = 10;
@@ -360,7 +366,7 @@ class Controlled {
     this.partition = bench.partition(0, this.isr);
   }
 
-  /** Decides the oldest call that has no answer. */
+  /** Decides the oldest pending call. */
   answer(how: "tell" | "lose the answer" | "refuse" | "never see it"): void {
     const call = this.bench.calls[this.#answered];
     if (call === undefined) return;
@@ -378,7 +384,7 @@ class Controlled {
     else this.bench.refuse(at, "REQUEST_TIMED_OUT");
   }
 
-  /** The leader's image comes up to date. */
+  /** Updates the leader's metadata image. */
   feed(): void {
     settleIsr(this.partition.view, { isr: this.isr, partitionEpoch: this.partitionEpoch, recovering: false });
     this.partition.replica.progressed();
@@ -415,7 +421,8 @@ describe("after any sequence of events", () => {
           if (it.do === "fence") bench.fenced.add(it.id);
           if (it.do === "unfence") bench.fenced.delete(it.id);
           if (it.do === "register") bench.registered.set(it.id, bench.epochOf(it.id) + 1n);
-          if ("id" in it && it.do !== "fetch") bench.proposals.consider(partition.replica); // as with each change of brokers
+          // as after every broker change
+          if ("id" in it && it.do !== "fetch") bench.proposals.consider(partition.replica);
           if (it.do === "answer") controlled.answer(it.how);
           if (it.do === "feed") controlled.feed();
           if (it.do === "pass") await bench.pass(it.ms);

@@ -116,7 +116,7 @@ describe("a follower joins the ISR", () => {
     expect(wantedIsr(view, rules(change))).toEqual(expected);
   });
 
-  test("not with records that were deleted while it was away: they would come back if it led", () => {
+  test("not while it has records that the leader has deleted, which would reappear if it became leader", () => {
     const view = leader({ isr: [one, two] });
     fetches(view, 2, 10, { logStart: 4 });
     fetches(view, 3, 10, { logStart: 3 });
@@ -169,7 +169,7 @@ describe("a follower leaves the ISR", () => {
   test("not if it has just joined below the log end offset", () => {
     const view = leader({ isr: [one, two] }, { highWatermark: 5 });
     fetches(view, 2, 10, { nowMs: 100_000 });
-    fetches(view, 3, 5, { nowMs: 100_000 }); // all that is committed; when it had everything last is long ago
+    fetches(view, 3, 5, { nowMs: 100_000 }); // at the high watermark, but last fully caught up long ago
     propose(view, wantedIsr(view, rules({ nowMs: 100_000 })) ?? [], 100_000);
     settleIsr(view, { isr: [one, two, three], partitionEpoch: 11, recovering: false });
     expect(wantedIsr(view, rules({ nowMs: 100_000 + LAG }))).toBeNull();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Model, type Plant } from "./model.js";
 
-/** A small generator with a seed: the runs are the same everywhere. */
+/** A small seeded random generator, so that runs are reproducible. */
 function drawsFrom(seed: number): (end: number) => number {
   let state = (seed * 2654435761) >>> 0 || 1;
   return (end) => {

@@ -1,6 +1,7 @@
 /**
- * One partition on three brokers with a controller, in memory, driven by draws: appends, syncs, fetches whose answers come late or never, ISR changes whose
- * answers are lost, crashes that lose what was not synced, frozen leaders, fences. Every decision of a broker is the production code's.
+ * An in-memory model of one partition with three brokers and a controller, driven by random events: appends, syncs,
+ * delayed or lost fetch responses, lost ISR change responses, crashes that lose unsynced data, frozen leaders and
+ * fencing. All broker decisions use the production code.
  */
 import { epoch as toEpoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
@@ -127,7 +128,7 @@ export class Model {
     this.check();
   }
 
-  /** Ends all trouble and lets everybody catch up. */
+  /** Stops all faults and lets every replica catch up. */
   heal(): void {
     for (const broker of this.brokers) this.fenced.delete(broker.id);
     for (let round = 0; round < 400; round++) {
@@ -159,7 +160,7 @@ export class Model {
     }
   }
 
-  /** All logs are equal and hold what was acknowledged. */
+  /** Whether all logs are equal and contain every acknowledged record. */
   converged(): boolean {
     const [first, ...others] = this.brokers;
     const text = (broker: Broker | undefined) => JSON.stringify(broker?.entries);
@@ -178,7 +179,7 @@ export class Model {
     this.reached.set(what, (this.reached.get(what) ?? 0) + 1);
   }
 
-  // ---- a leader
+  // ---- leader
 
   #produce(broker: Broker): void {
     const { view } = broker;
@@ -255,12 +256,13 @@ export class Model {
     this.#move(broker);
   }
 
-  // ---- a follower
+  // ---- follower
 
   #fetch(broker: Broker): void {
     const { image } = broker;
     if (broker.view !== null || image.leader === null || broker.reply !== null) return;
-    if (broker.durable < broker.entries.length && this.plant !== "count-unsynced") return; // it sits out until its disk holds all
+    // a follower does not fetch until its log is fully synced
+    if (broker.durable < broker.entries.length && this.plant !== "count-unsynced") return;
     const leader = this.#broker(image.leader);
     const { view } = leader;
     if (view === null) return;
@@ -289,7 +291,7 @@ export class Model {
   #take(broker: Broker): void {
     const { reply } = broker;
     broker.reply = null;
-    if (reply === null || this.draw(8) === 0) return; // lost on the way
+    if (reply === null || this.draw(8) === 0) return; // the response is lost
     if (broker.view !== null || reply.epoch !== broker.image.leaderEpoch || reply.from !== broker.entries.length)
       return;
     const log = {
@@ -328,7 +330,7 @@ export class Model {
     broker.mark = Math.min(broker.mark, broker.entries.length);
   }
 
-  // ---- the controller and what a broker hears of it
+  // ---- controller and metadata propagation
 
   #learn(broker: Broker): void {
     const before = broker.image;
@@ -365,14 +367,17 @@ export class Model {
     this.#move(broker);
   }
 
-  /** KIP-497 as coordination/decide/isr.ts decides it. The change may be applied and its answer lost. */
+  /**
+   * Decides an ISR change (KIP-497) like coordination/decide/isr.ts. The change may be applied although its response is
+   * lost.
+   */
   #decide(broker: Broker): void {
     const { ask } = broker;
     if (ask === null || ask.answer !== "none") return;
     const { image } = this;
     if (this.draw(6) === 0) {
       this.#note("request lost");
-      broker.ask = null; // never arrived: proposed again, both sets counting
+      broker.ask = null; // the leader proposes again, and both ISR sets count meanwhile
       return;
     }
     if (ask.leaderEpoch < image.leaderEpoch) ask.answer = { ok: false, error: "FENCED_LEADER_EPOCH" };
@@ -416,14 +421,14 @@ export class Model {
 
   #trouble(broker: Broker): void {
     switch (this.draw(7)) {
-      case 0: // its process dies with the page cache, and a new one registers: the old incarnation is fenced first
+      case 0: // the broker crashes and loses its page cache; the old incarnation is fenced before the new one registers
         this.#note("crash");
         this.#crash(broker);
         break;
-      case 1: // its lease runs out; it may go on believing that it leads
+      case 1: // the broker's lease expires; it may still believe that it is the leader
         if (!this.fenced.has(broker.id) && this.fenced.size < 2) this.#fence(broker.id);
         break;
-      case 2: // all lose power at once
+      case 2: // all brokers lose power at the same time
         if (this.draw(4) > 0) return;
         this.#note("power cut");
         for (const one of this.brokers) this.#crash(one);
@@ -436,7 +441,7 @@ export class Model {
 
   #crash(broker: Broker): void {
     broker.entries.length = broker.durable;
-    broker.epochs.truncateFromEnd(broker.durable + 1); // an epoch without a batch may be forgotten or not
+    broker.epochs.truncateFromEnd(broker.durable + 1); // an epoch without a batch may or may not survive
     broker.mark = this.draw(broker.mark + 1);
     broker.view = null;
     broker.waiting = [];
@@ -446,6 +451,6 @@ export class Model {
     broker.brokerEpoch = this.#nextEpoch++;
     this.fenced.delete(broker.id);
     if (this.image.leader === null) this.#elect();
-    broker.image = { ...this.image, leader: null }; // follows nobody before the feed has told
+    broker.image = { ...this.image, leader: null }; // follows no leader until a metadata update arrives
   }
 }

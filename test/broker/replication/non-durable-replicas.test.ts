@@ -7,7 +7,7 @@ import { hostMaking, type HostMaking } from "../../platform/host/making.js";
 let making: HostMaking;
 afterEach(() => making.end());
 
-/** Runs an incarnation that has these directories. */
+/** Runs `work` in a new process that has these log directories. */
 async function run<T>(paths: readonly string[], work: (list: NonDurableReplicas) => T | Promise<T>): Promise<T> {
   const world = await making.world({ disk: "d" });
   const directories = await openLogDirectories(world, { paths, nodeId: nodeId(1), clusterId: null });

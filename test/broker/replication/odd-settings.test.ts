@@ -1,4 +1,4 @@
-/** Settings at the ends of what Kafka accepts: replication goes on, and rests when there is nothing to do. */
+/** With the most extreme settings that Kafka accepts, replication continues, and does not busy-loop when idle. */
 import { afterEach, expect, test } from "vitest";
 import { HandCluster } from "./brokers.js";
 
@@ -9,7 +9,7 @@ const TIMES = [
   "replica.high.watermark.checkpoint.interval.ms",
   "log.retention.check.interval.ms",
 ];
-const LEAST_WAIT_MS = 20; // of a follower's fetch
+const LEAST_WAIT_MS = 20; // the minimum wait of a follower's fetch
 
 let cluster: HandCluster;
 afterEach(() => cluster.end());

@@ -18,5 +18,6 @@ test("of 5,000 logs that are opened together, 49 begin in each turn of the event
       perTurn.push((perTurn.pop() ?? 0) + 1);
     });
   await lanes.settled();
-  expect([Math.max(...perTurn), perTurn.reduce((sum, count) => sum + count)]).toEqual([49, 5_000]); // the 50th ends the slice
+  // the 50th log ends the time slice
+  expect([Math.max(...perTurn), perTurn.reduce((sum, count) => sum + count)]).toEqual([49, 5_000]);
 });

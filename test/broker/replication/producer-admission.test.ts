@@ -92,7 +92,7 @@ test.each([0, 2 * REMEMBERED_MS])(
   },
 );
 
-test("another client's leak costs an expired producer no retry", async () => {
+test("another client's leak does not force an expired producer to retry", async () => {
   await start([1]);
   const count = await leak();
   expect(await send(1, { sequence: 40, retriesInOrder: false })).toBe(count);

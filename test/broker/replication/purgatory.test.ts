@@ -1,4 +1,4 @@
-/** Requests that wait, in simulated time. */
+/** Delayed requests, in simulated time. */
 import { expect, onTestFinished, test } from "vitest";
 import { ANY_MOVE, Purgatory } from "../../../src/broker/replication/purgatory.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";

@@ -126,7 +126,7 @@ test("an idle follower keeps its consumers; an isolated follower returns them to
     if (last.preferred === 1) expect(await fetch(1, "r2")).toMatchObject(served(1));
   }
   expect(last).toMatchObject(sentTo(1));
-  expect(cluster.partition(topicId).isr).toContain(2); // nothing was written that it lacks
+  expect(cluster.partition(topicId).isr).toContain(2); // the follower is still caught up, because nothing was written
   for (const link of links) link.fault({ state: "up" });
   await commit("b");
   expect([await fetch(1, "r2"), await fetch(2, "r2")]).toMatchObject([sentTo(2), served(2)]);

@@ -1,4 +1,7 @@
-/** Idempotent producers that a partition does not know: they go on where they were, but never before a batch that was refused a moment ago. */
+/**
+ * Idempotent producers that are unknown to a partition may continue their sequence, but must never overtake a recently
+ * rejected batch.
+ */
 import { afterEach, expect, test } from "vitest";
 import { NO_UUID, nodeId, type NodeId, uuid, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import {
@@ -23,7 +26,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-/** One batch of one record, outside of transactions. */
+/** Sends one non-transactional batch with one record. */
 async function send(ref: PartitionRef, sequence: number, producerId = 7n, retriesInOrder = true): Promise<string> {
   const items = [{ ref, records: batchOf({ sequence, producerId, transactional: false }) }];
   const options = { acks: -1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
@@ -208,7 +211,7 @@ test("a name that is too long for a topic is not remembered", () => {
   expect(named.map((one) => refused.before(one, null))).toEqual([4, null]);
 });
 
-/** Judged by the memory alone. */
+/** Tests `RejectedSequences` in isolation, without a broker. */
 function remembering() {
   let nowMs = 0;
   const refused = new RejectedSequences({ nowMs: () => nowMs });
@@ -235,7 +238,7 @@ test("the lowest rejected sequence is awaited per partition, topic id and epoch,
   refused.settle(item(4), topicId, "NONE");
   expect(refused.before(item(9), topicId)).toBeNull();
 
-  refused.settle(item(4), topicId, "INVALID_RECORD"); // no client sends that one again
+  refused.settle(item(4), topicId, "INVALID_RECORD"); // clients do not retry after this error
   expect(refused.before(item(9), topicId)).toBeNull();
   refused.settle(item(4), topicId, "NOT_LEADER_OR_FOLLOWER");
   pass(REMEMBERED_MS - 1);

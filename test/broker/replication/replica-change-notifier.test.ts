@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { ReplicaChangeNotifier } from "../../../src/broker/replication/replica-change-notifier.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
 
-const replica = (key: string) => ({ key }) as Replica; // all that the signal looks at
+const replica = (key: string) => ({ key }) as Replica; // the signal reads only the key
 
-/** Notes who was called, in order. */
+/** Records the order in which listeners are called. */
 function listening(): {
   readonly signal: ReplicaChangeNotifier;
   readonly called: string[];

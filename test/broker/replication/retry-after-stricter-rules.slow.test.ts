@@ -1,6 +1,6 @@
 /**
- * A client that is told that a stored batch is invalid reports a false failure, or splits the batch and writes its
- * records again. The topic's rules must therefore not apply to a retry.
+ * If a client is told that an already stored batch is invalid, it reports a false failure, or splits the batch and
+ * writes duplicates. The topic's validation rules must therefore not apply to a retry.
  */
 import { expect, test } from "vitest";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
@@ -37,7 +37,7 @@ test.each([
   expect([await send(stage, stored), await send(stage, next), stage.replica().log.end]).toEqual([1, error, 3]);
 });
 
-test("a corrupt batch is not taken for a retry", async () => {
+test("a corrupt batch is not mistaken for a retry", async () => {
   const stage = await TieredStage.make(UNTIERED, [1]);
   const stored = batchOf(stage, 0);
   expect(await send(stage, stored)).toBe(0);

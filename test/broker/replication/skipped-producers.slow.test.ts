@@ -35,7 +35,7 @@ test.each([
   ["inside a later segment", 6],
   ["inside a batch", 7],
   ["at the log end", 9],
-])("a new replica answers retries if the log starts %s", async (_, start) => {
+])("a new replica deduplicates retries if the log starts %s", async (_, start) => {
   const stage = await TieredStage.make(UNTIERED, [1]);
   await stage.write(1, of(7));
   await stage.write(4);
@@ -49,7 +49,7 @@ test.each([
   expect([stage.replica().log.start, stage.replica().log.end]).toEqual([start, 9]);
 });
 
-test("a follower that retention has overtaken answers retries", async () => {
+test("a follower that retention has overtaken deduplicates retries", async () => {
   const stage = await TieredStage.make({ ...UNTIERED, "retention.bytes": "1" }, [1, 2]);
   await stage.write(1);
   stage.down(2);
@@ -118,7 +118,7 @@ test("a snapshot that a power loss has removed is rebuilt before the earlier seg
   expect(await stage.write(1, of(7))).toBe(0);
 });
 
-test("deleting all records makes their producers durable without them", async () => {
+test("deleting all records first makes their producer state durable", async () => {
   const stage = await TieredStage.make(UNTIERED, [1]);
   await stage.write(1, of(7));
   await stage.deleteRecords(1);
@@ -190,7 +190,7 @@ test("a replica that skips tiered records keeps their producers, even if its clo
   expect(await stage.write(1, of(7))).toBe(0);
 });
 
-test("a corrupt log start checkpoint costs no producer while uploaded segments await their deletion", async () => {
+test("a corrupt log start checkpoint loses no producer state while uploaded segments await deletion", async () => {
   const stage = await TieredStage.make({ "file.delete.delay.ms": "20000" }, [1]);
   const { machine } = stage.cluster.node(1);
   const hasFile = (base: number) => machine.disk.tree.find(snapshotPath(base).replace("snapshot", "log")) != null;

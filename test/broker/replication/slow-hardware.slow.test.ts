@@ -37,7 +37,10 @@ async function fill(bytes: number, partition = 0, batchBytes = 100_000): Promise
   for (let i = 0; i < bytes / batchBytes; i++) await cluster.produce(1, topic, [value], { partition });
 }
 
-/** Writes to partition 0 at a fixed rate. The result stops that, and gives the longest wait for an acknowledgement. */
+/**
+ * Writes to partition 0 at a fixed rate. The returned function stops the writes and returns the longest wait for an
+ * acknowledgement.
+ */
 function produceSteadily(intervalMs = 9.5, bytes = 100): () => Promise<number> {
   const latencies: Promise<number>[] = [];
   const { clock } = cluster.broker(1).world;
@@ -54,7 +57,7 @@ function produceSteadily(intervalMs = 9.5, bytes = 100): () => Promise<number> {
   };
 }
 
-/** Starts broker 3. @returns how long it takes to be in sync */
+/** Starts broker 3. @returns the time until it is in sync */
 async function rejoinMs(afterEvent: () => void = () => undefined): Promise<number> {
   await cluster.start(3);
   const fromMs = cluster.sim.nowMs;

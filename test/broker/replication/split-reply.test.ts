@@ -9,7 +9,7 @@ import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 const SLICE_STEPS = 1;
 const RECORD = { key: null, value: null, timestamp: 1 };
 
-/** Has two records. */
+/** Builds a batch of two records. */
 function batch(offset: number, epoch = 1): Uint8Array {
   const bytes = buildBatch([RECORD, RECORD]);
   stampBase(bytes, 0, { offset, epoch });

@@ -28,7 +28,7 @@ interface Situation {
   readonly failing?: readonly string[];
   /** Brokers from which the leader has had a response. */
   readonly reached?: readonly number[];
-  /** Of brokers 2 and 3. */
+  /** The log end offsets of brokers 2 and 3. */
   readonly ends?: readonly [number, number];
   readonly forMs?: number;
   readonly view?: Partial<LeaderView>;
@@ -128,7 +128,10 @@ test("a slow leader rejects acks=1 writes for a limited time, and only while it 
   expect(rejectsAfter(0)).toBe(false);
 });
 
-/** The high watermark of a leader whose ISR has 20 records, while slow broker 3 has 10 and was last caught up at 0. */
+/**
+ * The high watermark of a leader whose ISR has 20 records, while slow broker 3 has 10 records and was last caught up at
+ * time 0.
+ */
 function committed(situation: Situation, firstFetchMs = 0): number {
   const { view, rules } = judged({ conditions: [[3, "slow"]], ends: [20, 10], ...situation });
   view.minIsr = 1;

@@ -8,7 +8,7 @@ const LENGTH_BYTES = 4;
 let cluster: HandCluster;
 afterEach(() => cluster.end());
 
-/** Each partition has the slot with its own number. */
+/** Each partition's slot number equals its partition number. */
 async function stage(partitions: number, windowBytes = 0) {
   cluster = await HandCluster.make([1, 2]);
   const topicId = cluster.topic("t", { replicas: [1, 2], partitions });
@@ -92,7 +92,7 @@ async function stageWindow() {
   return { ...staged, offer };
 }
 
-test("a partition uses half of the window, and a report commits and frees only what it names", async () => {
+test("a partition uses half of the window, and a report commits and frees only the offsets that it covers", async () => {
   const { offer, report, committed } = await stageWindow();
   expect(await offer(0, 0, 0)).toEqual([0, 0]);
   await report(0, 1);

@@ -1,4 +1,4 @@
-/** The short round of replication between brokers in simulated time, and when they fall back to Fetch. */
+/** Tail replication between brokers in simulated time, and when it falls back to Fetch. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { nodeId, offset, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../src/controller/metadata/records.js";
@@ -24,7 +24,7 @@ function atEachLevel(name: string, tests: () => void): void {
 const attached = () => reports.flatMap((report) => report.attached);
 const sleep = (ms: number) => cluster.broker(1).world.clock.sleep(ms);
 
-/** Broker 1 leads. @param levels what the build of each broker supports */
+/** Broker 1 leads. @param levels the level that each broker's build supports */
 async function stage({ partitions = 1, levels = [level, level], settings = {} } = {}): Promise<Uuid> {
   await initCodecs();
   cluster = new HandCluster();
@@ -51,7 +51,7 @@ async function usesFetch(id: Uuid, leader = 1): Promise<boolean> {
   return listed;
 }
 
-/** Holds the syncs of one broker's files until the result is called. */
+/** Blocks the syncs of one broker's files until the returned function is called. */
 function holdSyncs(broker: number, ofPath = /\.log$/): () => void {
   let release = () => undefined as void;
   const held = new Promise<void>((resolve) => (release = resolve));

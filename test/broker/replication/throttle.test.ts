@@ -1,4 +1,4 @@
-/** What a throttle lets through, on a clock of the test's own; and whom it never slows down. */
+/** The rate that a replication throttle allows, on a manual clock, and the replicas that are exempt from it. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
@@ -13,7 +13,10 @@ import { RateWindow, Throttle } from "../../../src/broker/replication/throttle.j
 
 const MIB = 1024 * 1024;
 
-/** Moves so much in pieces, as soon as it may. @returns how long it took, and the most of any second */
+/**
+ * Transfers `total` bytes in pieces, as fast as the throttle allows.
+ * @returns the duration, and the most bytes sent in any second
+ */
 function moved(total: number, rate: number, piece: number): { readonly ms: number; readonly most: number } {
   const sent: { readonly atMs: number; readonly bytes: number }[] = [];
   let nowMs = 5_000;
@@ -48,16 +51,16 @@ test.each([
   const { ms, most } = moved(total, rate, piece);
   expect(ms).toBeGreaterThan((total / rate - 1.5) * 1_000);
   expect(ms).toBeLessThan((total / rate + 1.5) * 1_000);
-  expect(most).toBeLessThanOrEqual(2.2 * rate); // the first second's worth comes at once
+  expect(most).toBeLessThanOrEqual(2.2 * rate); // the first second's quota is available immediately
 });
 
 test("bytes above the rate delay later transfers, and a rate of 0 blocks all transfers", () => {
   const window = new RateWindow();
-  window.record(3_000, 0); // a batch comes whole
+  window.record(3_000, 0); // a batch is never split, so it can exceed the rate
   expect(window.left(1_000, 1_000)).toBe(-2_000);
   expect(window.waitMs(1_000, 100, 2_500)).toBe(600);
   expect(window.left(1_000, 3_500)).toBe(500);
-  expect(window.left(1_000, 20_000)).toBe(1_000); // and nothing is saved up
+  expect(window.left(1_000, 20_000)).toBe(1_000); // unused quota does not accumulate
   expect(new RateWindow().left(0, 0)).toBe(0);
   expect(new RateWindow().waitMs(0, 0, 0)).toBe(1_000);
 });
@@ -120,6 +123,6 @@ test("a replica is not throttled if the high watermark waits for it or it could 
   follower.end = 100;
   expect(slowed()).toEqual([]);
   propose(view, replicas, 0);
-  view.highWatermark = 120; // of before: from now on it waits for all three
+  view.highWatermark = 120; // reached before the proposal; from now on the high watermark waits for all three replicas
   expect(slowed()).toEqual([]);
 });

@@ -1,4 +1,7 @@
-/** A transaction begins in a partition once its coordinator has said that it may: who is asked, when, and what the client is told. */
+/**
+ * A transaction begins in a partition only after its coordinator has verified it. Covers which batches are verified,
+ * when, and the errors that clients get.
+ */
 import { afterEach, expect, test } from "vitest";
 import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -18,7 +21,7 @@ async function oneTopic(partitions = 1): Promise<Uuid> {
   return id;
 }
 
-/** Coordinators answer when the test says so. */
+/** Holds the coordinators' responses until the test releases them. */
 function hold(): {
   readonly asked: Parameters<TransactionVerifier["verify"]>[];
   answer(error: ErrorName): void;
@@ -45,7 +48,7 @@ test("only the first batch of each transaction is verified with the coordinator"
   expect((await first.done)[0]).toMatchObject({ error: "NONE", baseOffset: 0 });
 
   const second = begin(cluster, 1, [{ topicId: id, sequence: 1 }]);
-  expect(second.admitted).toBeNull(); // it has its place already
+  expect(second.admitted).toBeNull(); // appended immediately, without verification
   expect((await second.done)[0]).toMatchObject({ error: "NONE", baseOffset: 1 });
   expect(coordinator.asked).toHaveLength(1);
 
@@ -81,14 +84,17 @@ test.each<readonly [string, ErrorName, ErrorName, number]>([
   const coordinator = hold();
   const early = begin(cluster, 1, [{ topicId: id, sequence: 0 }]);
   expect(await end(cluster, 1, id, false)).toBe("NONE");
-  coordinator.answer("NONE"); // true when it was asked
+  coordinator.answer("NONE"); // the response was correct when the request was sent
   await cluster.until(() => coordinator.asked.length === 2, "asked again");
   coordinator.answer(second);
   expect((await early.done)[0]?.error).toBe(told);
   expect(cluster.state(1).end).toBe(logEnd);
 });
 
-/** The two ways into a partition: as a client's batch, and as a coordinator's record, which is how a group's offsets come. */
+/**
+ * The two ways to write to a partition: a client's batch, and a coordinator's record, which is how group offsets are
+ * written.
+ */
 const WAYS: readonly (readonly [string, (epoch: number, add: boolean) => Promise<ErrorName>])[] = [
   [
     "a client's batch",
@@ -132,7 +138,7 @@ test.each(WAYS)("%s is not appended after the marker of its own transaction", as
   const coordinator = hold();
   const late = write(1, true);
   expect(await end(cluster, 1, id, false, { producerEpoch: 2, epochRises: true })).toBe("NONE");
-  coordinator.answer("NONE"); // true when it was asked
+  coordinator.answer("NONE"); // the response was correct when the request was sent
   await cluster.until(() => coordinator.asked.length === 2, "asked again");
   coordinator.answer("TRANSACTION_ABORTABLE");
   expect(await late).not.toBe("NONE");
@@ -184,7 +190,7 @@ test.each<readonly [ErrorName, Partial<ProduceOptions>, ErrorName]>([
   expect(cluster.state(1).end).toBe(0);
 });
 
-test("without verification classic clients are trusted; partitions of the others still have to be added", async () => {
+test("with verification off, classic clients are trusted, but other clients' partitions are still added", async () => {
   const id = await oneTopic();
   cluster.settings.set("transaction.partition.verification.enable", 0);
   const coordinator = hold();
@@ -206,7 +212,10 @@ test("a batch that waited and is retried cannot be overtaken by the one behind i
   expect((await send(cluster, 1, id, { sequence: 1 })).error).toBe("NONE");
 });
 
-/** One request for topics `t` and `other` on broker 1, during whose verification `change` happens. Then a retry for `other`. */
+/**
+ * Sends one request for topics `t` and `other` to broker 1, and runs `change` during its verification. Then retries for
+ * `other`.
+ */
 async function errorsAcross(t: Uuid, other: Uuid, change: () => Promise<void>): Promise<readonly ErrorName[]> {
   const coordinator = hold();
   const { done } = begin(

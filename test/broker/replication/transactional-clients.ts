@@ -32,7 +32,7 @@ export function batchOf(sent: Sent) {
   );
 }
 
-/** One request, with a batch for each partition that is named. */
+/** Sends one Produce request with a batch for each given partition. */
 export function begin(
   cluster: HandCluster,
   on: number,
@@ -81,11 +81,14 @@ export function end(
 }
 
 export type Read = Omit<FetchedPartition, "records"> & {
-  /** What an application is given: without aborted records and markers. */
+  /** The values that an application receives, without aborted records and markers. */
   readonly values: readonly string[];
 };
 
-/** What a read-committed consumer sees; `from` on, it drops what the answer says was aborted, as clients do. */
+/**
+ * Reads like a read_committed consumer, starting at `from`. Drops the records of the aborted transactions that the
+ * response lists.
+ */
 export async function readCommitted(
   cluster: HandCluster,
   on: number,
@@ -121,7 +124,10 @@ export async function readCommitted(
   return { ...found, values };
 }
 
-/** Kafka's clients: from the first offset of an aborted transaction on they drop what its producer wrote, until its marker. */
+/**
+ * Filters like Kafka's clients, which drop a producer's records from the first offset of its aborted transaction until
+ * the marker.
+ */
 export function applied(bytes: Buffer, aborted: NonNullable<FetchedPartition["aborted"]>, from: number): string[] {
   const waiting = [...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
   const dropped = new Set<bigint>();

@@ -1,4 +1,4 @@
-/** Transactions in a partition that several brokers hold: what read-committed readers see, through markers, failovers and restarts. */
+/** Transactions in a replicated partition: what read_committed consumers see across markers, failovers and restarts. */
 import { afterEach, expect, test } from "vitest";
 import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { TransactionEnd } from "../../../src/broker/log/partition-log.js";
@@ -33,13 +33,13 @@ test("a read_committed consumer sees committed transactions, skips aborted trans
   expect(await readCommitted(cluster, 1, id)).toMatchObject({ values: ["committed"], lastStable: 2 });
   expect(await end(cluster, 1, id, true, { producerId: 9n })).toBe("NONE");
   expect(await readCommitted(cluster, 1, id)).toMatchObject({ values: ["committed", "open"], lastStable: 6 });
-  expect(await cluster.consume(1, id)).toContain("aborted"); // who does not ask for more sees all
+  expect(await cluster.consume(1, id)).toContain("aborted"); // a read_uncommitted consumer sees every record
 });
 
 test("the list of aborted transactions covers the fetched range, and nothing else", async () => {
   const id = await replicated(1);
   for (let i = 0; i < 3; i++) {
-    await sends(id, i, `aborted ${i}`); // at 2i, its marker behind it
+    await sends(id, i, `aborted ${i}`); // at offset 2i, followed by its marker
     expect(await end(cluster, 1, id, false)).toBe("NONE");
   }
   const firsts = async (from: number, partitionMaxBytes?: number) =>
@@ -48,7 +48,7 @@ test("the list of aborted transactions covers the fetched range, and nothing els
     ).aborted?.map(({ firstOffset }) => firstOffset);
   expect(await firsts(0)).toEqual([0, 2, 4]);
   expect(await firsts(0, 1)).toEqual([0]); // one batch
-  expect(await firsts(1, 1)).toEqual([0]); // its marker
+  expect(await firsts(1, 1)).toEqual([0]); // only the first marker
   expect(await firsts(2)).toEqual([2, 4]);
   expect(await firsts(6)).toEqual([]); // nothing to read
 });
@@ -109,7 +109,7 @@ test.each([true, false])(
     cluster.fence(1);
     await cluster.until(() => cluster.state(2).role === "leader" && cluster.state(2).highWatermark === 1, "leads");
     expect(await readCommitted(cluster, 2, id)).toMatchObject({ values: [], lastStable: 0 });
-    // Its transaction is open there too: the coordinator need not be asked again.
+    // The transaction is open on the new leader too, so it needs no further verification.
     cluster.verify = () => Promise.resolve("COORDINATOR_NOT_AVAILABLE");
     expect((await send(cluster, 2, id, { sequence: 1, values: ["b"] })).error).toBe("NONE");
     expect(await end(cluster, 2, id, commit)).toBe("NONE");
@@ -139,7 +139,7 @@ test("after a failover the new leader gives the same aborted transactions as the
 test("an uncommitted marker is invisible to consumers, even on a restarted follower that becomes leader", async () => {
   const id = await replicated(1, 2, 3);
   await sends(id, 0, "a");
-  cluster.kill(3); // and stays in the ISR
+  cluster.kill(3); // broker 3 stays in the ISR
   void end(cluster, 1, id, true);
   await cluster.until(() => cluster.state(2).durableEnd === 2, "has the marker");
   expect(await readCommitted(cluster, 1, id)).toMatchObject({ values: [], highWatermark: 1, lastStable: 0 });
@@ -159,7 +159,7 @@ test("an uncommitted marker is invisible to consumers, even on a restarted follo
   expect(await values(id, 2)).toEqual(["a"]);
 });
 
-test("a marker that comes twice changes nothing, and its producer continues", async () => {
+test("a duplicate marker changes nothing, and its producer continues", async () => {
   const id = await replicated(1, 2);
   await sends(id, 0, "a");
   for (let i = 0; i < 2; i++) expect(await end(cluster, 1, id, true)).toBe("NONE");
@@ -190,14 +190,16 @@ test("with epoch bumps, a late marker of the previous transaction does not end t
   await sends(id, 0, "b", { epoch: 1 });
   expect(await end(cluster, 1, id, false, first)).toBe("INVALID_PRODUCER_EPOCH");
   expect(await end(cluster, 1, id, true, { producerEpoch: 2, epochRises: true })).toBe("NONE");
-  expect(await end(cluster, 1, id, true, { producerEpoch: 2, epochRises: true })).toBe("NONE"); // its retry
+  // a retry of the same marker
+  expect(await end(cluster, 1, id, true, { producerEpoch: 2, epochRises: true })).toBe("NONE");
   expect(await values(id)).toEqual(["a", "b"]);
 });
 
 test("a fenced producer and a deposed coordinator write nothing more", async () => {
   const id = await replicated(1);
   await sends(id, 0, "old");
-  expect(await end(cluster, 1, id, false, { producerEpoch: 1, coordinatorEpoch: 5 })).toBe("NONE"); // the coordinator fences it
+  // the coordinator fences the producer
+  expect(await end(cluster, 1, id, false, { producerEpoch: 1, coordinatorEpoch: 5 })).toBe("NONE");
   expect((await send(cluster, 1, id, { sequence: 1 })).error).toBe("INVALID_PRODUCER_EPOCH");
   expect((await send(cluster, 1, id, { sequence: 0, transactional: false })).error).toBe("INVALID_PRODUCER_EPOCH");
   await sends(id, 0, "new", { epoch: 1 });

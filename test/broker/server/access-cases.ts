@@ -1,16 +1,19 @@
-/** Questions and users for a row of the table of rights: what is asked, who may, and who lacks one right each. */
+/**
+ * Requests and users for a row of the permissions table: the request to send, the authorized users, and users that each
+ * lack one permission.
+ */
 import { ACCESS, type Need, type Right } from "./access-table.js";
 import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
 
-/** Names of what is there, and of what is not. A request that would take something away is given the latter. */
+/** Names of resources that exist. A request that would delete something gets the name `ABSENT` instead. */
 export const THERE = { topic: "orders-1", group: "billing-1", "transactional-id": "ledger-1" } as const;
 /** Offsets of a share group cannot be changed in a group of another kind. */
 export const SHARE_GROUP = "mails-1";
 const ABSENT = "absent-1";
 
-/** What a request has to say to get as far as its rights, or to be answered at all. */
+/** Fields that a request needs in order to reach the authorization check, or to get a response at all. */
 const SAID: { readonly [api in ApiName]?: { readonly [member: string]: unknown } } = {
   Produce: { acks: 1 },
   Fetch: { replicaId: -1 },
@@ -27,9 +30,9 @@ const SAID: { readonly [api in ApiName]?: { readonly [member: string]: unknown }
 export interface Case {
   readonly api: ApiName;
   readonly version: number;
-  /** All that it needs. */
+  /** All permissions that the request needs. */
   readonly needs: readonly Need[];
-  /** Of each need that names a resource, or speaks of one that is there. */
+  /** The resource name for each permission that applies to a named or existing resource. */
   readonly names: ReadonlyMap<Need, string>;
   question(topicId: Uuid): object;
 }
@@ -74,7 +77,7 @@ function caseOf(api: ApiName, version: number, asked: readonly Need[]): Case {
   return { api, version, needs, names, question };
 }
 
-/** Each list of things and of numbers has one, so that there is a place for what is refused. */
+/** Gives each array of structs or integers one element, so that the response has an entry that can carry the error. */
 function sample(fields: Fields, version: number): object {
   const value: { [member: string]: unknown } = {};
   for (const [name, field] of Object.entries(fields)) {
@@ -121,7 +124,10 @@ export interface User {
   readonly rights: readonly (readonly [Right, string])[];
 }
 
-/** One who may, one for each right that does as well as another, and one for each that is missing. */
+/**
+ * Returns a user with all required permissions, a user for each alternative permission, and a user for each missing
+ * permission.
+ */
 export function usersOf(one: Case): {
   readonly may: readonly User[];
   readonly lack: readonly (User & { readonly need: Need })[];

@@ -1,4 +1,7 @@
-/** Rules for whoever shows a certificate: its subject is the principal's name, with all its commas, blanks and signs. */
+/**
+ * ACLs for clients that present a certificate. The principal name is the certificate's subject, including commas,
+ * spaces and special characters.
+ */
 import { expect, test } from "vitest";
 import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { freePorts } from "../../../src/platform/host/network/free-ports.js";
@@ -10,8 +13,8 @@ const SUBJECT = [
   ["OU", "a=b"],
   ["O", "Example, Inc"],
 ] as const;
-const NAME = "CN=Al B-1,OU=a\\=b,O=Example\\, Inc"; // as Kafka writes it
-const FORMER_NAME = "CN=Al B-1,OU=a=b,O=Example\\, Inc"; // as earlier builds did
+const NAME = "CN=Al B-1,OU=a\\=b,O=Example\\, Inc"; // in Kafka's format
+const FORMER_NAME = "CN=Al B-1,OU=a=b,O=Example\\, Inc"; // in the format of earlier builds
 
 test("ACLs apply to a certificate's subject, and another subject is denied", async () => {
   const authority = Authority.create();
@@ -29,7 +32,7 @@ test("ACLs apply to a certificate's subject, and another subject is denied", asy
       "listener.name.clients.ssl.truststore.type": "PEM",
       "listener.name.clients.ssl.truststore.certificates": authority.certificate,
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-      "super.users": "User:ANONYMOUS", // on the other listener
+      "super.users": "User:ANONYMOUS", // the principal of clients on the other listener
     },
   });
   const root = await WireClient.open(open);

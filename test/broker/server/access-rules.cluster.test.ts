@@ -1,4 +1,4 @@
-/** Rules of access as administrators make, find and remove them, and what they do to clients that are connected. */
+/** Creating, describing and deleting ACLs, and their effect on connected clients. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster } from "../../../src/node/in-process-cluster.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
@@ -53,7 +53,7 @@ const errorsOf = (list: unknown) =>
   (list as readonly { readonly errorCode: number }[]).map((one) => errorName(one.errorCode));
 const create = async (...creations: readonly object[]) =>
   errorsOf((await root.ask("CreateAcls", 3, { creations }))?.["results"]);
-/** `pattern name principal operation` of each. */
+/** Returns each matching ACL as `pattern name principal operation`. */
 async function describe(filter: object): Promise<readonly string[]> {
   const answer = await root.ask("DescribeAcls", 3, { ...ANY, ...filter });
   expect(answer?.["errorCode"]).toBe(0);
@@ -135,7 +135,7 @@ test("ACLs do not restrict nodes: replication works when all principals are deni
   });
   const client = await WireClient.open(portOf(three));
   try {
-    const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]; // the first leads
+    const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]; // the first broker is the leader
     const topics = [{ name: "orders", numPartitions: -1, replicationFactor: -1, assignments }];
     await client.ask("CreateTopics", 7, { topics, timeoutMs: 20_000 });
     const rule = { ...READ, principal: "User:*", resourceName: "*", permissionType: 2 };
@@ -151,7 +151,7 @@ test("ACLs do not restrict nodes: replication works when all principals are deni
       const [topic] = answer?.["responses"] as readonly { readonly partitionResponses: unknown }[];
       return errorsOf(topic?.partitionResponses)[0];
     };
-    await expect.poll(produce, { timeout: 20_000 }).toBe("NONE"); // once it leads
+    await expect.poll(produce, { timeout: 20_000 }).toBe("NONE"); // retries until the broker is the leader
   } finally {
     client.close();
     await three.close();

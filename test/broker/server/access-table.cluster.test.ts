@@ -1,6 +1,7 @@
 /**
- * The table of rights over the wire: every API in every version that is spoken, asked by somebody who has not said who he is, by one with a wrong password, by users that lack
- * one right each, and by those that have what the table says is enough. An API that is new is tried by its row alone.
+ * Tests the permissions table over the wire. Every supported version of every API is called by an unauthenticated
+ * client, a client with a wrong password, users that each lack one permission, and users with the permissions that the
+ * table requires. A new API is covered as soon as it has a row.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
@@ -76,7 +77,8 @@ afterAll(async () => {
 
 async function clientOf(user: string, password = PASSWORD): Promise<WireClient> {
   const known = clients.get(user);
-  if (known?.socket.destroyed === false) return known; // one that was idle for long has ended
+  // a connection that was idle for a long time may have been closed
+  if (known?.socket.destroyed === false) return known;
   const client = await WireClient.open(cluster.saslPort);
   expect(errorName(await client.logIn(user, password))).toBe("NONE");
   clients.set(user, client);
@@ -93,7 +95,7 @@ async function createTopic(): Promise<Uuid> {
   });
 }
 
-/** A coordinator's topic is made by the first question for it. */
+/** A coordinator's internal topic is created by the first request that needs it. */
 async function haveTransaction(): Promise<void> {
   const transactionalId = THERE["transactional-id"];
   await until(Infinity, "the transactional id exists", async () => {
@@ -111,7 +113,7 @@ async function haveShareGroup(): Promise<void> {
   });
 }
 
-/** Some requests take the group away. */
+/** Some requests delete the group. */
 async function haveGroup(): Promise<void> {
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: "" }];
   const topics = [{ name: THERE.topic, partitions }];
@@ -140,7 +142,7 @@ const denialOf = ({ right }: Need) => DENIALS[right.split(" ")[1] as ResourceTyp
 const denialsIn = (answer: Json | null) => errorsIn(answer).filter((error) => Object.values(DENIALS).includes(error));
 const text = (answer: Json | null) =>
   JSON.stringify(answer, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
-/** The first versions of one answer have no error: there is nothing in them then. */
+/** Early versions of DescribeLogDirs have no top-level error code, and return an empty response instead. */
 const hasNoError = (name: ApiName, version: number) => name === "DescribeLogDirs" && version < 3;
 
 describe.each(apis)("$name", ({ name, versions }) => {
@@ -165,7 +167,8 @@ describe.each(apis)("$name", ({ name, versions }) => {
       const idOf = ({ name: user }: User) => users.get(user)?.id ?? "";
       const ask = async (user: User) => {
         const client = await clientOf(idOf(user));
-        if (name === "ShareAcknowledge") await client.ask("ShareFetch", 1, { groupId: THERE.group, memberId: "m" }); // its session
+        // opens the share session
+        if (name === "ShareAcknowledge") await client.ask("ShareFetch", 1, { groupId: THERE.group, memberId: "m" });
         return client.ask(name, one.version, one.question(topicId));
       };
       const where = (user: User) => `version ${one.version} with: ${user.name}`;

@@ -1,6 +1,7 @@
 /**
- * The rights that each API needs, as in Apache Kafka 4.3. An API without a row does not compile, and every row is tested over the wire with and without its rights
- * (access-table.cluster.test.ts). The handlers in src/broker/server/api check these rights with `context.may`, in this order.
+ * The permissions that each API needs, as in Apache Kafka 4.3. An API without a row does not compile, and
+ * access-table.cluster.test.ts tests every row over the wire, with and without the permissions. The handlers in
+ * src/broker/server/api check them with `context.may`, in the order listed.
  */
 import type { ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import type { Operation, ResourceType } from "../../../src/protocol/security/acl/operation-and-resource-codes.js";
@@ -9,17 +10,20 @@ export type Right = `${Operation} ${ResourceType}`;
 
 export interface Need {
   readonly right: Right;
-  /** Alternatives: one of them is enough. */
+  /** Alternative permissions: any one of them is sufficient. */
   readonly or?: readonly Right[];
-  /** The path of the request's member that names the resource; the first one that the version has. If it is null, no right is needed. */
+  /**
+   * Paths of the request fields that name the resource. The first path that exists in the request version applies. If
+   * that field is null, no permission is needed.
+   */
   readonly named?: readonly [string, ...string[]];
   /** A resource that is not named in the request. */
   readonly found?: string;
-  /** The right is needed only if the request has these values. */
+  /** The permission is needed only if the request has these field values. */
   readonly where?: { readonly [member: string]: string | number | boolean | null | readonly [] };
   /** Inclusive. */
   readonly versions?: readonly [first: number, last: number];
-  /** Without the right there is no error: the resource is left out of the response. */
+  /** Without the permission, the resource is omitted from the response and no error is returned. */
   readonly hides?: true;
   /** Needed only if the topic is auto-created. */
   readonly creates?: true;
@@ -33,7 +37,10 @@ const CLUSTER_ALTER = [{ right: "alter cluster" }] as const;
 const CLUSTER_ACTION = [{ right: "cluster-action cluster" }] as const;
 const CLUSTER_DESCRIBE = [{ right: "describe cluster" }] as const;
 
-/** The resources of the config APIs, by Kafka's codes. Settings of brokers and client metrics need rights on the cluster. */
+/**
+ * Permissions for the config APIs, by Kafka's resource type code. Broker and client metrics configs need permissions on
+ * the cluster.
+ */
 function ofSettings(operation: "describe-configs" | "alter-configs"): readonly Need[] {
   const named = ["resources.resourceName"] as const;
   return [
@@ -45,8 +52,9 @@ function ofSettings(operation: "describe-configs" | "alter-configs"): readonly N
 }
 
 /**
- * Other brokers of this cluster need no rights, but a session token. With it they may send a replica's Fetch, WriteTxnMarkers, AddPartitionsToTxn from version 4 on, the
- * five APIs of share state, and list and describe all transactions.
+ * Other brokers of this cluster need a session token instead of permissions. The token allows replica Fetch,
+ * WriteTxnMarkers, AddPartitionsToTxn version 4 and later, the five share state APIs, and listing and describing all
+ * transactions.
  */
 export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   Produce: [
@@ -90,13 +98,15 @@ export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   ApiVersions: NO_RIGHT,
   CreateTopics: [
     { right: "create topic", or: ["create cluster"], named: ["topics.name"], creates: true },
-    { right: "describe-configs topic", named: ["topics.name"], versions: [5, 7], creates: true }, // for its settings in the response; the topic is also created without
+    // needed only to return the topic's configs, not to create the topic
+    { right: "describe-configs topic", named: ["topics.name"], versions: [5, 7], creates: true },
   ],
   DeleteTopics: [{ right: "delete topic", or: ["delete cluster"], named: ["topicNames", "topics.name"] }], // which implies DESCRIBE
   DeleteRecords: [{ right: "delete topic", named: ["topics.name"] }],
   InitProducerId: [
     { right: "write transactional-id", named: ["transactionalId"] },
-    { right: "idempotent-write cluster", or: ["write topic"], where: { transactionalId: null } }, // any topic will do (KIP-679)
+    // WRITE on any topic is sufficient (KIP-679)
+    { right: "idempotent-write cluster", or: ["write topic"], where: { transactionalId: null } },
   ],
   OffsetForLeaderEpoch: [{ right: "describe topic", or: ["cluster-action cluster"], named: ["topics.topic"] }],
   AddPartitionsToTxn: [

@@ -1,4 +1,4 @@
-/** The authorizer follows the rules in the metadata, and the audit log tells of whom it refuses. */
+/** The authorizer applies the ACLs in the metadata, and the audit log records denied requests. */
 import { describe, expect, test } from "vitest";
 import { AclAuthorizer } from "../../../src/broker/server/acl-authorizer.js";
 import { AuditLog } from "../../../src/broker/server/audit-log.js";
@@ -20,7 +20,7 @@ const ALICE: Requester = { principal: { type: "User", name: "alice" }, remoteHos
 
 class Cluster {
   image = ClusterImage.empty;
-  /** Of the audit log. */
+  /** The audit log lines. */
   readonly lines: LogFields[] = [];
   readonly #due: (() => void)[] = [];
   readonly authorizer: AclAuthorizer;
@@ -42,7 +42,7 @@ class Cluster {
     this.authorizer = new AclAuthorizer(config, new AuditLog(world), this.admission);
   }
 
-  /** A null value removes. */
+  /** A null value removes the ACL. */
   change(resource: string, rules: { readonly [rule: string]: "" | null }): void {
     const changes = Object.entries(rules).map(([name, value]) => ({ name, value }));
     const log = new ChangeLog();
@@ -95,7 +95,7 @@ test("only super users are authorized until the metadata has loaded completely",
   const root = { principal: { type: "User", name: "root" }, remoteHost: "h" };
   const mayAlter = (who: Requester) => authorizer.allows(who, "alter", "cluster", "kafka-cluster");
   admission.hasJoined = false;
-  cluster.change("topic/literal/a", { "allow read * User:*": "" }); // the rule for the cluster comes later
+  cluster.change("topic/literal/a", { "allow read * User:*": "" }); // the cluster ACL is added later
   expect([mayAlter(ALICE), mayAlter(root)]).toEqual([false, true]);
   cluster.change("cluster/literal/kafka-cluster", { "allow alter * User:root": "" });
   admission.hasJoined = true;
@@ -119,7 +119,7 @@ test("requests between nodes are allowed regardless of wildcard ACLs", () => {
 });
 
 describe("the audit log", () => {
-  test("has one line for a request, however much of it was rejected", () => {
+  test("has one line per request, however many of its operations were denied", () => {
     const cluster = new Cluster();
     cluster.change("topic/literal/a", { "allow read * User:alice": "" });
     cluster.ask(ALICE, (context) => {

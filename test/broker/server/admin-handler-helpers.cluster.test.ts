@@ -1,4 +1,7 @@
-/** What admin clients are told by a broker without an authorizer: codes, bits and words as Apache Kafka 4.3.1 gave them to the same questions. */
+/**
+ * Admin responses of a broker without an authorizer. The error codes, bit fields and messages are those that Apache
+ * Kafka 4.3.1 returned for the same requests.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
@@ -364,7 +367,7 @@ test("a node reports both node.id and broker.id, even if only one is set", async
   });
 });
 
-test("a group that is named twice is deleted once, and one without a name has no offsets to delete", async () => {
+test("a group listed twice is deleted once, and an empty group id has no offsets to delete", async () => {
   await ask(async (client) => {
     const deleted = await client.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: ["none", "none"] });
     expect(deleted.results.map((one) => one.groupId)).toEqual(["none"]);

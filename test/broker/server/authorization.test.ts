@@ -1,4 +1,7 @@
-/** What each API asks the authorizer, and what it tells a client that may not: operations, codes and places of refusals are those of Apache Kafka 4.3. */
+/**
+ * The permissions that each API checks, and its response to an unauthorized client. The operations, error codes and
+ * error fields match Apache Kafka 4.3.
+ */
 import { describe, expect, test } from "vitest";
 import { MemoryBudget } from "../../../src/platform/world/memory-budget.js";
 import { TimeSlices } from "../../../src/platform/world/time-slices.js";
@@ -44,7 +47,7 @@ const image = replay(
   1n,
 );
 
-/** Rights as "operation type name"; a name of "*" stands for any. */
+/** A permission, written as "operation type name". The name "*" matches any resource. */
 type Right = string;
 
 class Rights implements Authorizer {
@@ -68,7 +71,10 @@ const PRODUCER = {
   openSince: null,
 };
 
-/** Everything succeeds. `reached` is what was done, or asked of the controller. */
+/**
+ * Mock services on which every call succeeds. `reached` records the actions performed and the commands sent to the
+ * controller.
+ */
 function servicesOf(reached: string[]): BrokerServices {
   const done = { error: "NONE", message: null };
   const reach = ({ ref }: ProduceItem | FetchItem) => {
@@ -225,7 +231,7 @@ function servicesOf(reached: string[]): BrokerServices {
 }
 
 interface Answered {
-  /** Every error in the answer, but none where all went well. */
+  /** Every error in the response, excluding NONE. */
   readonly errors: readonly ErrorName[];
   readonly reached: readonly string[];
   readonly body: { readonly [field: string]: unknown };
@@ -268,7 +274,10 @@ const TRANSACTIONAL_ID = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
 const CLUSTER = "CLUSTER_AUTHORIZATION_FAILED";
 const on = (...operations: readonly string[]) => operations.map((operation) => `${operation} cluster kafka-cluster`);
 
-/** An API, its version, a question, each set of rights that is enough, and the errors for whoever has none. */
+/**
+ * Each row has an API, its version, a request, the sufficient sets of permissions, and the errors for a client without
+ * permissions.
+ */
 const TABLE: readonly (readonly [string, number, object, readonly (readonly Right[])[], readonly string[]])[] = [
   ["Produce", 12, { acks: 1, topicData: [{ name: "t", partitionData: produced }] }, [["write topic t"]], [TOPIC]],
   ["Produce", 13, { acks: 1, topicData: [{ topicId: T, partitionData: produced }] }, [["write topic t"]], [TOPIC]],
@@ -399,7 +408,7 @@ const TABLE: readonly (readonly [string, number, object, readonly (readonly Righ
   ["AlterUserScramCredentials", 0, { deletions: [{ name: "u", mechanism: 1 }] }, [on("alter")], [CLUSTER]],
   ["EndTxn", 5, { transactionalId: "x" }, [["write transactional-id x"]], [TRANSACTIONAL_ID]],
   ["DescribeTransactions", 0, { transactionalIds: ["x"] }, [["describe transactional-id x"]], [TRANSACTIONAL_ID]],
-  ["ListTransactions", 1, {}, [[]], []], // lists what may be described
+  ["ListTransactions", 1, {}, [[]], []], // lists only the transactions that the client may describe
   ["AddRaftVoter", 1, voter, [on("alter")], [CLUSTER]],
   ["RemoveRaftVoter", 0, voter, [on("alter")], [CLUSTER]],
 ];
@@ -421,7 +430,8 @@ describe("an unauthorized request has no effect, and gets the authorization erro
 
   test("the table covers every API that names a resource", () => {
     const askedNothing = ["SaslHandshake", "ApiVersions", "SaslAuthenticate", "DescribeCluster"];
-    const inAccessTable = /Share|Streams|Telemetry/; // access-table.cluster.test.ts, against real coordinators
+    // covered by access-table.cluster.test.ts, against real coordinators
+    const inAccessTable = /Share|Streams|Telemetry/;
     const inTestGroups =
       /^(Offset(Commit|Fetch|Delete)|FindCoordinator|(Join|Sync|Leave|List|Describe|Delete)Groups?|Heartbeat)$/;
     const missing = APIS.map(({ name }) => name).filter((name) => !TABLE.some(([api]) => api === name));

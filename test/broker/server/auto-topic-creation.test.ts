@@ -1,4 +1,4 @@
-/** Topics that clients bring about by asking for them. */
+/** Automatic topic creation. */
 import { expect, test } from "vitest";
 import { AutoTopicCreation } from "../../../src/broker/server/auto-topic-creation.js";
 import type { BrokerSettings } from "../../../src/broker/server/broker-settings.js";

@@ -1,4 +1,4 @@
-/** Administrators' requests with thousands of items. */
+/** Admin requests with thousands of items. */
 import { expect } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../../src/protocol/wire/messages/30-create-acls.js";
@@ -10,7 +10,7 @@ import {
 export const sound = (results: readonly { readonly errorCode: number }[]) =>
   expect(new Set(results.map(({ errorCode }) => errorCode))).toEqual(new Set([0]));
 
-/** 200 bytes each, in one request. */
+/** Sets `count` quotas of 200 bytes each in one request. */
 export async function setQuotas(client: KafkaClient, count: number): Promise<void> {
   const entries = Array.from({ length: count }, (_, i) => ({
     entity: [{ entityType: "client-id", entityName: `client-${i}`.padEnd(150, "-") }],
@@ -19,7 +19,7 @@ export async function setQuotas(client: KafkaClient, count: number): Promise<voi
   sound((await client.ask(AlterClientQuotasRequest, AlterClientQuotasResponse, { entries })).entries);
 }
 
-/** Of one topic, 100 bytes each: a single entry of the metadata log. */
+/** Creates `count` ACLs of 100 bytes each on one topic, which form a single metadata log entry. */
 export async function createRules(client: KafkaClient, count: number): Promise<void> {
   const creations = Array.from({ length: count }, (_, i) => ({
     resourceType: 2,

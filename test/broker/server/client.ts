@@ -1,4 +1,4 @@
-/** Our own client against a broker of a test. */
+/** Helpers that connect Kontiki's own client to a test broker. */
 import type { Cluster } from "../../../src/node/in-process-cluster.js";
 import { openLog } from "../../../src/platform/host/logging/logger.js";
 import { NO_RPC } from "../../../src/platform/host/rpc/no-rpc.js";
@@ -6,7 +6,7 @@ import { makeWorld, type HostWorld } from "../../../src/platform/host/create-rea
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 
-/** A real World for clients, which say nothing to people. */
+/** A real World for clients, without log output. */
 export const clientWorld = (): HostWorld =>
   makeWorld({
     root: ".",
@@ -16,14 +16,14 @@ export const clientWorld = (): HostWorld =>
     onHalt: () => undefined,
   });
 
-/** A cluster in this process, or the port of any other. */
+/** An in-process cluster, or the port of an external cluster. */
 type Place = Pick<Cluster, "bootstrap"> | number;
 
-/** Where the first broker listens. */
+/** The port of the first broker. */
 export const portOf = (place: Place): number =>
   typeof place === "number" ? place : Number(place.bootstrap[0]?.split(":")[1]);
 
-/** Runs with a client of its own, that is closed afterwards. */
+/** Runs the callback with a new client, and closes the client afterwards. */
 export async function withClient<T>(
   place: Place,
   run: (client: KafkaClient) => Promise<T>,

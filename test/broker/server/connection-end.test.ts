@@ -1,4 +1,4 @@
-/** What a connection that ends owes to others: memory that its answers lend, and requests that must not begin. */
+/** A closing connection must release its response buffers and must not start queued requests. */
 import { afterEach, expect, test, vi } from "vitest";
 import { answersOf } from "./scripted-broker.js";
 
@@ -11,7 +11,7 @@ test("a response's buffers are released if the client disconnects before it is r
       async (context, clock) => {
         context.admit();
         await clock.sleep(200);
-        return { body: {} }; // by this the broker learns that nobody is there
+        return { body: {} }; // sending this response makes the broker detect the disconnect
       },
       async (_context, clock) => {
         await clock.sleep(500);

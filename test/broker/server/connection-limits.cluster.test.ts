@@ -1,4 +1,4 @@
-/** What one connection may take, and that it takes it from nobody else. */
+/** Per-connection limits, and the isolation of connections from each other. */
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -55,7 +55,8 @@ test("a frame longer than socket.request.max.bytes closes the connection, one of
   await tooLong.ended;
   const allowed = dial();
   allowed.socket.write(length(1_048_576));
-  await withClient(port, (client) => listTopics(client, { internal: false })); // served after it, so it has been looked at
+  // this later request is served only after the broker has read the frame
+  await withClient(port, (client) => listTopics(client, { internal: false }));
   expect(allowed.socket.readyState).toBe("open");
   allowed.socket.destroy();
   await allowed.ended;

@@ -1,9 +1,9 @@
-/** Requests that have arrived, but not begun, when the client resets its connection. */
+/** Requests that have arrived but have not started when the client resets its connection. */
 import { expect, test } from "vitest";
 import type { SimConnection } from "../../../src/testing/sim-host/connection.js";
 import { produceFrame, smallBroker } from "./memory/small-broker.js";
 
-/** The requests queue behind a fetch that waits. */
+/** The requests queue behind a delayed fetch. */
 async function resetWith(acks: readonly number[], maxWaitMs: number) {
   const broker = await smallBroker();
   const client = await broker.connect();

@@ -1,4 +1,7 @@
-/** A lone node whose disk has changed batches while it was stopped: there is no other copy to fetch, so all else is served, and nothing ends the node. */
+/**
+ * A single node whose batches were corrupted on disk while it was stopped. No other replica can supply the data, so the
+ * node must keep running and serve everything else.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -25,7 +28,7 @@ import { createTopics, withClient } from "./client.js";
 
 const BATCHES = 12;
 const DAMAGED = 7;
-/** So that the next start trusts what lies before the last batch, as it does in large logs. */
+/** Makes the next startup skip verification of everything before the last batch, as it does for large logs. */
 const settings = { "log.index.interval.bytes": "0", "offsets.topic.num.partitions": "1" };
 
 async function topicIdOf(client: KafkaClient): Promise<Uuid> {
@@ -74,7 +77,10 @@ async function fetch(
   };
 }
 
-/** Until it says `wanted`: a topic's leader, or a coordinator, comes a moment after the topic. */
+/**
+ * Retries until `ask` returns `wanted`, because a topic's leader or a coordinator becomes available shortly after the
+ * topic is created.
+ */
 async function until(wanted: string, ask: () => Promise<string>): Promise<void> {
   const said = new Set<string>();
   for (let i = 0; i < 500; i++) {
@@ -86,7 +92,10 @@ async function until(wanted: string, ask: () => Promise<string>): Promise<void> 
   throw new Error(`never ${wanted}, but ${[...said].join(", ")}`);
 }
 
-/** Changes a bit of the n-th batch of a partition's first segment: in its records, or where it is said. */
+/**
+ * Flips a bit in the n-th batch of a partition's first segment, at byte `where` of the batch (by default in the
+ * records).
+ */
 function damage(data: string, partition: string, n: number, where = 61): void {
   const file = join(data, "node-1", partition, "00000000000000000000.log");
   const bytes = readFileSync(file);
@@ -130,10 +139,11 @@ test("requests for corrupt data get an error, and all other requests are served"
         topics: [{ name: "t", partitions: [{ partitionIndex: 0, timestamp: BigInt(1_000 + DAMAGED) }] }],
       });
       expect(errorName(asked.topics[0]?.partitions[0]?.errorCode ?? -1)).toBe("CORRUPT_MESSAGE");
-      expect(await commit(client, id)).not.toBe("NONE"); // its group's offsets are damaged: nobody guesses at them
+      // the group's offsets are corrupt, and the coordinator must not guess them
+      expect(await commit(client, id)).not.toBe("NONE");
       expect(await produce(client, id, 2_000)).toBe("NONE");
     });
-    await second.close(); // rejects if a node has ended by itself
+    await second.close(); // rejects if a node has stopped unexpectedly
   } finally {
     await removeDirectory(data);
   }
@@ -151,8 +161,9 @@ test("corruption found at startup is kept with all later records, until the log 
       for (let i = 1; i < BATCHES; i++) expect(await produce(client, id, 1_000 + i)).toBe("NONE");
     });
     await first.close();
-    damage(data, "t-0", DAMAGED, 10); // its size: nobody can tell from it where the next one begins
-    writeFileSync(join(data, "node-1", "t-0", "suspect"), ""); // as who reads it notes
+    damage(data, "t-0", DAMAGED, 10); // corrupts the batch length, so the next batch cannot be located
+    // the marker that a reader writes when it detects corruption
+    writeFileSync(join(data, "node-1", "t-0", "suspect"), "");
 
     for (let life = 0; life < 3; life++) {
       const next = await startCluster(cluster);

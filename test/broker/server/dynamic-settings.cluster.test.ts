@@ -1,4 +1,7 @@
-/** What can be changed while nodes run: DescribeConfigs, docs/reference/configuration.md and the answer to whoever tries agree, and differ from Kafka only where it is said here. */
+/**
+ * Which settings are dynamic. DescribeConfigs, docs/reference/configuration.md and the responses to alter requests must
+ * agree, and differ from Kafka only as listed here.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -18,9 +21,9 @@ import {
 import { portOf, withClient } from "./client.js";
 
 const [BROKER, SET, DELETE] = [4, 0, 1];
-/** What brokers of Apache Kafka 4.3.1 say that they change while they run. */
-const KAFKAS = JSON.parse(readFileSync(join(__dirname, "../../fixtures/dynamic-settings.json"), "utf8")) as string[]; // a list of names
-/** Of those, the ones that are read here when a node starts. */
+/** The settings that Apache Kafka 4.3.1 brokers report as dynamic. */
+const KAFKAS = JSON.parse(readFileSync(join(__dirname, "../../fixtures/dynamic-settings.json"), "utf8")) as string[];
+/** Settings that are dynamic in Kafka, but that Kontiki reads only at startup. */
 const AT_THE_START = [
   /^ssl\.(?!keymanager|secure|trustmanager)/,
   /^sasl\.(enabled\.mechanisms|jaas\.config|mechanism\.inter\.broker\.protocol)$/,
@@ -44,12 +47,12 @@ async function describe() {
   return new Map(results[0]?.configs.map((one) => [one.name, one]));
 }
 
-/** @returns the error of each, one request a setting */
+/** Sends one request per setting. @returns the error of each request */
 async function alter(changes: readonly (readonly [name: string, value: string | null])[]) {
   const errors = new Map<string, string>();
   await withClient(port(), async (client) => {
     for (const [name, value] of changes) {
-      const resourceName = name === "min.insync.replicas" ? "" : "1"; // for all brokers or none
+      const resourceName = name === "min.insync.replicas" ? "" : "1"; // can only be set cluster-wide
       const configs = [{ name, value, configOperation: value === null ? DELETE : SET }];
       const { responses } = await client.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
         resources: [{ resourceType: BROKER, resourceName, configs }],
@@ -61,7 +64,7 @@ async function alter(changes: readonly (readonly [name: string, value: string | 
   return errors;
 }
 
-/** A value that the setting may have, and that is not its default. */
+/** A valid value for the setting, other than its default. */
 function another(setting: BrokerSetting): string {
   const near = Number(setting.default ?? "10");
   const candidates = [
@@ -102,7 +105,8 @@ test("a setting can be altered, stored and described if and only if it is not re
 test("the dynamic settings are Kafka's, except for settings that are read at startup", async () => {
   const dynamic = [...(await describe()).values()].filter((one) => !one.readOnly).map((one) => one.name);
   const kafkas = KAFKAS.filter((name) => !AT_THE_START.some((rule) => rule.test(name)));
-  const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"]; // Kafka has them, and describes them only once they are set
+  // Kafka has these settings, but describes them only once they are set
+  const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
   const others = dynamic.filter(
     (name) => !/^(kontiki|log\.remote\.copy\.lag|errors\.deadletterqueue)\./.test(name) && !rates.includes(name),
   );

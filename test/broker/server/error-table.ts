@@ -1,9 +1,9 @@
-/** `GroupApi` and `WireClient` hold every answer that they get against the errors that its API may carry. */
+/** `GroupApi` and `WireClient` check every response against the errors that its API may return. */
 import { ourErrors } from "../../../src/protocol/wire/allowed-errors-per-api.js";
 import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 
-/** These have tests of their own. */
+/** These APIs have their own tests. */
 const UNCHECKED: readonly ApiName[] = [
   "Produce",
   "InitProducerId",
@@ -16,7 +16,7 @@ const UNCHECKED: readonly ApiName[] = [
   "ListTransactions",
 ];
 
-/** @throws where the answer has an error that clients of this API and version do not expect */
+/** @throws if the response has an error that clients of this API and version do not expect */
 export function expectKnownErrors(key: number, version: number, answer: unknown): void {
   const name = APIS.find((api) => api.request.key === key)?.name;
   if (name === undefined || UNCHECKED.includes(name)) return;
@@ -25,7 +25,7 @@ export function expectKnownErrors(key: number, version: number, answer: unknown)
       throw new Error(`${name} version ${version} answers ${error}, which no client expects there`);
 }
 
-/** All that clients know of everywhere is left out: none, and an error of the server's own. */
+/** Omits NONE and UNKNOWN_SERVER_ERROR, which clients accept from every API. */
 function errorsIn(value: unknown): readonly ErrorName[] {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return [];
   return Object.entries(value).flatMap(([name, member]) => {

@@ -1,11 +1,11 @@
-/** Which features clients are told of: by them they pick the protocols that they use. */
+/** The features reported to clients, which use them to choose protocols. */
 import { expect, test } from "vitest";
 import { finalizedFeatures, supportedFeatures } from "../../../src/broker/server/api-versions-extra-fields.js";
 
 const levels = (featureLevel: number) =>
   Object.fromEntries(finalizedFeatures(featureLevel).map((one) => [one.name, one.maxVersionLevel]));
 
-test("groups and transactions of the newer protocols are off until the cluster has risen to level 2", () => {
+test("the newer group and transaction protocols are disabled below cluster level 2", () => {
   expect(levels(1)).toEqual({
     "eligible.leader.replicas.version": 1,
     "kraft.version": 1,
@@ -14,12 +14,12 @@ test("groups and transactions of the newer protocols are off until the cluster h
   expect(levels(2)).toEqual({ ...levels(1), "group.version": 1, "transaction.version": 2 });
 });
 
-test("share groups, with dead letters, and streams groups are on from level 4", () => {
+test("share groups, dead letters and streams groups are enabled from level 4", () => {
   expect(levels(3)).toEqual(levels(2));
   expect(levels(4)).toEqual({ ...levels(2), "share.version": 2, "streams.version": 1 });
 });
 
-test("clients that cannot read a minimum of 0 are not shown it", () => {
+test("a minimum version of 0 is not reported to clients that cannot parse it", () => {
   const ranges = (version: number) =>
     supportedFeatures(version).map((one) => [one.name, one.minVersion, one.maxVersion]);
   expect(ranges(3).filter(([, min]) => min === 0)).toEqual([]);

@@ -1,4 +1,4 @@
-/** ListOffsets at a broker that is not the leader, where librdkafka before 2.5.3 sends it after a redirect. */
+/** ListOffsets sent to a broker that is not the leader, as librdkafka before 2.5.3 does after a redirect. */
 import { expect, test } from "vitest";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../src/protocol/wire/messages/02-list-offsets.js";

@@ -1,4 +1,7 @@
-/** Small writes to three replicas in virtual time: what group commit saves, and whom it must not delay. */
+/**
+ * Small writes to three replicas in virtual time: the work that group commit saves, and the clients that it must not
+ * delay.
+ */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { GroupCommit, INTERVAL_MAX_MS, ROUND_REQUESTS } from "../../../src/broker/server/group-commit.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -37,7 +40,10 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
     for (; latencies.length < count; await sim.sleep(2)) latencies.push(latencyMs(client));
     return (await Promise.all(latencies)).sort((a, b) => a - b)[count >> 1] ?? NaN;
   };
-  /** Threads that share a connection, await each response, and then work for up to `thinkMs`. @returns their time */
+  /**
+   * Simulates threads that share a connection, await each response, and then work for up to `thinkMs`.
+   * @returns the elapsed time
+   */
   const windowed = async (client: Client, threads: number, thinkMs = 0.3) => {
     const beganMs = sim.nowMs;
     const work = async () => {
@@ -49,14 +55,17 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
     await Promise.all(range(threads).map(work));
     return sim.nowMs - beganMs;
   };
-  /** Sends requests 0.2 ms apart and awaits all, as a flush or a transaction does. @returns the time for 100 times */
+  /**
+   * Sends requests 0.2 ms apart and awaits all of them, as a flush or a transaction does.
+   * @returns the duration of 100 repetitions
+   */
   const flushed = async (client: Client, requests: number) => {
     const beganMs = sim.nowMs;
     for (let i = 0; i < 100; i++)
       await Promise.all(range(requests).map((at) => sim.sleep(0.2 * at).then(() => latencyMs(client))));
     return sim.nowMs - beganMs;
   };
-  /** A connection that has learned its commit time. */
+  /** A connection whose commit latency the broker has already measured. */
   const warmClient = async () => {
     const client = await connect();
     await paced(client, 300);
@@ -101,7 +110,8 @@ test.each([1, 2, 3, 4, 5, 6, 20])(
     const grouped = await times();
     disableGroupCommit();
     const ratios = (await times()).map((ms, i) => (grouped[i] ?? NaN) / ms);
-    // A connection with more than a round outstanding cannot be told from one that sends at its own pace.
+    // A connection with more than one round of requests outstanding is indistinguishable from one that sends at a fixed
+    // rate.
     expect(Math.max(...ratios), ratios.join(", ")).toBeLessThan(count <= ROUND_REQUESTS ? 1.1 : 1.15);
   },
 );

@@ -14,7 +14,7 @@ import {
 const SYNC_MS = 0.5;
 const SMALL: Waiting = { requests: 1, bytes: 1_000, canGrow: true, inFlight: 1 };
 
-/** A connection whose commits take this long, and which had five requests outstanding at time 0. */
+/** A connection whose commits take `commitMs`, and which had five requests outstanding at time 0. */
 function after(commitMs: number): GroupCommit {
   const policy = new GroupCommit();
   for (let i = 0; i < 1_000; i++) policy.onCommit(commitMs, SYNC_MS);

@@ -1,6 +1,7 @@
 /**
- * Odd and broken requests, byte for byte as a real Kafka 4.3.1 got them (golden `hostile.ndjson`), sent to our broker: the same connections must
- * end, the same number of answers come, with the same error codes and positions. What we do otherwise on purpose stands in DEVIATIONS.
+ * Replays the unusual and malformed requests that were recorded against Kafka 4.3.1 (golden file `hostile.ndjson`).
+ * Kontiki must close the same connections and send the same number of responses, with the same error codes and
+ * positions. DEVIATIONS lists the intentional differences.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -26,7 +27,7 @@ interface Line {
 }
 
 interface Deviation {
-  /** "closes": no answer and the end; otherwise a part of what is told of the answer. */
+  /** "closes" if the connection closes without a response; otherwise a substring of the response's description. */
   readonly we: string;
   readonly because: string;
 }
@@ -36,7 +37,7 @@ const ALL_TOPICS: Deviation = {
   because: "topics come in the order of their names",
 };
 
-/** By the case's name. A case that behaves as Kafka again fails the test, so that this table never grows stale. */
+/** Keyed by case name. A listed case that matches Kafka again fails the test, so this table cannot become stale. */
 const DEVIATIONS: { readonly [name: string]: Deviation } = {
   "header-tag-count-huge": {
     we: "closes",
@@ -105,7 +106,7 @@ test(
   async () => {
     const wrong: string[] = [];
     for (const line of goldenLines<Line>("hostile.ndjson")) {
-      if (line.listener === "controller") continue; // our controllers speak no Kafka: their port is another protocol
+      if (line.listener === "controller") continue; // Kontiki's controller port does not use the Kafka protocol
       const bytes = Buffer.from(line.hex, "hex");
       const deviation = DEVIATIONS[line.name];
       const expected =
@@ -134,7 +135,8 @@ test("a name that exceeds its length limit when it is re-encoded closes only tha
     { groupId: group, topics: [{ name: "hostile", partitions: [{ partitionIndex: 0, committedOffset: 1n }] }] },
   );
   const bytes = Buffer.concat(commit);
-  bytes.fill(0xff, bytes.indexOf(group), bytes.indexOf(group) + group.length); // each becomes U+FFFD, which has three bytes
+  // each byte decodes to U+FFFD, which encodes to three bytes
+  bytes.fill(0xff, bytes.indexOf(group), bytes.indexOf(group) + group.length);
   const expected = { closes: true, answers: 0 };
   expect(await send(port, { bytes, thenHalfClose: false, expected })).toEqual({ closes: true, frames: [] });
 });
@@ -149,7 +151,7 @@ test("the broker still serves other clients after all malformed requests", async
   });
 });
 
-/** Groups are served once their topic has a leader: what a client waits for, too. */
+/** Groups are served only once their internal topic has a leader. Real clients wait for this too. */
 async function coordinatorReady(keyType: number): Promise<void> {
   await withClient(port, async (client) => {
     for (let round = 0; round < 200; round++) {
@@ -164,7 +166,10 @@ async function coordinatorReady(keyType: number): Promise<void> {
   });
 }
 
-/** Values of a cluster or of a moment, words for people, and what Kafka fills in beside an error. */
+/**
+ * Fields that depend on the cluster or the time, human-readable messages, and the filler values that Kafka returns with
+ * an error.
+ */
 const IGNORED = new Set([
   "errorMessage",
   "brokers",

@@ -1,23 +1,26 @@
-/** Sends bytes as they are to a broker and tells what came back: frames, and whether the connection was ended. */
+/** Sends raw bytes to a broker, and reports the response frames and whether the connection was closed. */
 import { connect } from "node:net";
 
 export interface Outcome {
   readonly closes: boolean;
-  /** Each with its length. */
+  /** Each frame includes its length prefix. */
   readonly frames: readonly Buffer[];
 }
 
-/** How long a connection that nothing is due on is watched. */
+/** How long to watch a connection on which no further response is expected. */
 const SILENCE_MS = 120;
 const LIMIT_MS = 8_000;
 const PROBE_ID = 0x7a7a_7a7a;
-/** ApiVersions 0 with its own correlation id, behind the last answer: its answer proves that the connection lives. */
+/**
+ * An ApiVersions v0 request with a distinct correlation id, sent after the last expected response. A response to it
+ * proves that the connection is still open.
+ */
 const PROBE = Buffer.from("0000000a001200007a7a7a7affff", "hex");
 
 export interface Case {
   readonly bytes: Buffer;
   readonly thenHalfClose: boolean;
-  /** Answers that are expected, if the connection stays open. */
+  /** `answers` is the number of responses expected if the connection stays open. */
   readonly expected: { readonly closes: boolean; readonly answers: number };
 }
 

@@ -42,7 +42,7 @@ test("the lowest values of all settings and quotas that are not connection limit
   expect(await withClient(cluster, (client) => alter(client, removalOf(lowest)))).toBe("NONE");
 });
 
-test("a broker that ignores dynamic connection limits admits the operator whom they lock out", async () => {
+test("a broker that ignores dynamic connection limits admits an operator who was locked out by them", async () => {
   const data = mkdtempSync(join(tmpdir(), "kontiki-"));
   onTestFinished(() => rmSync(data, { recursive: true, force: true }));
   const limits: Configs = [

@@ -1,4 +1,4 @@
-/** Who may pass for a node of the cluster on its first request. */
+/** How the first request of a connection authenticates it as a node of the cluster. */
 import { expect, test } from "vitest";
 import { type NodeId, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { nodeThatShows } from "../../../src/broker/server/peers/node-authentication.js";

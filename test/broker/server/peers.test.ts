@@ -1,4 +1,4 @@
-/** Links between brokers, where the two have not heard the same of a registration yet. */
+/** Inter-broker connections while the two brokers have different views of a broker registration. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { listTransactions } from "../../../src/broker/server/api/66-list-transactions.js";
@@ -27,7 +27,7 @@ import { SimTime } from "../groups/world.js";
 const SELF = nodeId(1);
 const OTHER = nodeId(2);
 
-test("a link names the registration that its token was made for, though a newer one is known", async () => {
+test("a connection names the registration that its token was issued for, even if a newer one is known", async () => {
   const time = new SimTime();
   let sent = "";
   const connection: Partial<Connection> = {
@@ -115,7 +115,7 @@ test("if a coordinator does not recognize this broker, the request is retried on
   expect(renewed).toEqual([OTHER]);
 });
 
-test("a broker that has taken over another broker's address is not trusted for its transactions, and is not asked again", async () => {
+test("a broker that took over another broker's address is not trusted for transactions or queried again", async () => {
   const world = new SimTime().world();
   const coordination = { checkSessionToken: () => false };
   const peers = new PeerLinks(world, { nodeId: SELF, listener: "", coordination } as unknown as PeerParts);
@@ -134,11 +134,12 @@ test("a broker that has taken over another broker's address is not trusted for i
     ) {
       const asked = Object.assign(context, { version });
       const { body } = await listTransactions.handle(services, request.toBytes(value, version), asked);
-      return { errorCode: 0, ...(body as object) }; // as it is decoded
+      return { errorCode: 0, ...(body as object) }; // the shape of a decoded response
     },
     renew: (to: number) => renewed.push(to),
   } as unknown as PeerLinks;
-  expect(await findTransactions(links, OTHER, [1n])).toBeNull(); // an empty list would have them aborted
+  // an empty list would cause the transactions to be aborted
+  expect(await findTransactions(links, OTHER, [1n])).toBeNull();
   expect(renewed).toEqual([OTHER]);
 });
 

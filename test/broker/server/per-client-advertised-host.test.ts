@@ -1,4 +1,4 @@
-/** Which host a connection is told. test/harness/foreign/image.sh has the same behind real address translation. */
+/** Which host is advertised to each connection. test/harness/foreign/image.sh tests the same behind real NAT. */
 import { expect, test } from "vitest";
 import { dialledHost } from "../../../src/broker/server/per-client-advertised-host.js";
 import { gatewaysIn, originIn, type Surroundings } from "../../../src/platform/host/network/connection-origin.js";

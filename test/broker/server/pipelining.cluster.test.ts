@@ -1,4 +1,7 @@
-/** Many produce requests of one connection in flight at once, light and dear to check, small and large: accepted in the order sent, and stored as sent. */
+/**
+ * Many produce requests are in flight on one connection: small and large, cheap and expensive to validate. They must be
+ * accepted in order and stored unchanged.
+ */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -30,7 +33,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** Half noise, so that compression leaves something: what is heavy to check is large on the wire too. */
+/** Half of the bytes are random, so a batch that is expensive to validate is also large after compression. */
 function value(seed: number, bytes: number): Buffer {
   const out = Buffer.alloc(bytes, seed % 251);
   for (let i = 0, x = seed + 1; i < bytes / 2; i++) out[i] = (x = (Math.imul(x, 1_103_515_245) + 12_345) >>> 0) >>> 16;
@@ -55,7 +58,7 @@ async function consume(client: KafkaClient, topicId: Uuid, count: number): Promi
   return values;
 }
 
-/** A new topic's leader opens its log first. */
+/** Waits until the new topic's leader has opened its log. */
 async function untilLed(client: KafkaClient, topicId: Uuid): Promise<void> {
   for (let looks = 0; looks < 500; looks++) {
     const answer = await client.ask(FetchRequest, FetchResponse, {

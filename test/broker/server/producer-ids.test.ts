@@ -1,4 +1,4 @@
-/** Blocks of producer ids, and what clients are told while the controller gives none. */
+/** Producer id blocks, and the errors that clients get while the controller allocates no block. */
 import { expect, test } from "vitest";
 import { ProducerIds } from "../../../src/broker/server/producer-ids.js";
 import type { Coordination } from "../../../src/controller/coordination/broker-facing-interface.js";

@@ -1,4 +1,7 @@
-/** What the requests of reassignments answer to odd input: a partition named twice, names that come again, more than one command takes. */
+/**
+ * Responses to unusual reassignment requests: duplicate partitions, repeated topic names, and more partitions than fit
+ * in one command.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";

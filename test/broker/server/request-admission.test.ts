@@ -1,4 +1,7 @@
-/** Clients that come before a broker knows its cluster wait, and are told nothing false: no empty list of brokers, no unknown topic, no wrong password. */
+/**
+ * Requests that arrive before a broker has the cluster metadata are delayed, so that clients get no false response: an
+ * empty broker list, an unknown topic or a wrong password.
+ */
 import { afterEach, expect, test, vi } from "vitest";
 import { SyncPromise } from "../../../src/platform/base/sync-promise.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -24,7 +27,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 const SELF = nodeId(1);
 
-/** A broker whose coordinator does as the test says. */
+/** A broker whose coordination state is controlled by the test. */
 class StartingBroker {
   readonly sim = new Simulation({ seed: 1, guarded: false });
   readonly admission: RequestAdmission;
@@ -40,7 +43,7 @@ class StartingBroker {
       awaits: "no controller is active",
       onSession: (listener: (state: SessionState) => void) => void (this.#enter = listener),
       onImage: (listener: (image: MetadataImage) => void) => void (this.#advance = listener),
-    } as unknown as Coordination; // all that admission looks at
+    } as unknown as Coordination; // only the members that request admission uses
     this.admission = new RequestAdmission(world, SELF, coordination);
     this.#services = {
       world,
@@ -58,14 +61,14 @@ class StartingBroker {
     this.#enter(state);
   }
 
-  /** Metadata with these brokers in it, by whether they are fenced. */
+  /** Publishes metadata with these brokers. `fenced` maps each broker id to its fenced state. */
   learn(fenced: { readonly [id: number]: boolean }): void {
     const brokers = Object.entries(fenced).map(([id, is]) => ({ id: Number(id), fenced: is }));
     const broker = (id: number) => brokers.find((one) => one.id === id) ?? null;
     this.#advance({ brokers: () => brokers, broker } as unknown as MetadataImage);
   }
 
-  /** @returns a function that tells what has become of the request by now */
+  /** @returns a function that reports the current state of the request */
   ask(key: number, version: number): () => "waits" | "answered" | "dropped" {
     const header = Buffer.alloc(11); // no client id; no tags where the version is flexible
     header.writeInt16BE(key, 0);
@@ -115,7 +118,7 @@ test("requests wait until the broker's metadata shows it unfenced, except for ve
   broker.learn({ 1: true, 2: false });
   await settled();
   expect(countOf(asked, "answered").sort()).toEqual(always);
-  broker.session("active"); // the controller has said so, and the metadata comes by another way
+  broker.session("active"); // the controller has unfenced the broker, but the metadata arrives separately
   await settled();
   expect(countOf(asked, "answered").sort()).toEqual(always);
   broker.learn({ 1: false, 2: false });

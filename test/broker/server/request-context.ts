@@ -1,4 +1,4 @@
-/** A request as its handler gets it: of an anonymous client on a plain connection, but for what a test says. */
+/** Builds a handler's request context. The default is an anonymous client on a plaintext connection. */
 import { ALLOW_ALL, ANONYMOUS } from "../../../src/broker/server/authorizer.js";
 import {
   type ConnectionContext,

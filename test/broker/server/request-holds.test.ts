@@ -1,4 +1,4 @@
-/** What a client that does not retry sees of logs that are opening, and of records that await their fsync. */
+/** What a client that does not retry observes while logs are opening or records await their fsync. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { HOLD_MS } from "../../../src/broker/replication/request-holds.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";

@@ -1,4 +1,7 @@
-/** The order of one connection: requests begin one at a time unless admitted, answers leave in the order of requests, and what waits is bounded. */
+/**
+ * Request ordering on one connection: a request starts only after the previous one is admitted, responses are sent in
+ * request order, and the queue is bounded.
+ */
 import { describe, expect, test } from "vitest";
 import fc from "fast-check";
 import { RequestQueue, type Slot } from "../../../src/broker/server/request-queue.js";

@@ -1,4 +1,4 @@
-/** A broker in simulated time that answers each request as a test says, asked by one client. */
+/** A broker in simulated time with scripted responses and a single client. */
 import { vi } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";
@@ -32,9 +32,10 @@ export interface Told {
 }
 
 /**
- * Sends one request for each answer, all at once, and lets ten seconds pass. Call `vi.restoreAllMocks` after the test.
+ * Sends one request per scripted response without waiting, then advances ten seconds. Call `vi.restoreAllMocks` after
+ * the test.
  * @param leaveAfterMs when the client drops its connection
- * @returns what came back, and how many requests have begun
+ * @returns the responses, and the number of requests that started
  */
 export async function answersOf(
   answers: readonly ((
@@ -56,7 +57,7 @@ export async function answersOf(
     times: new RequestTimes(),
     tracing: { recorder: null },
     frames: new BufferPool({ keepMaxBytes: 0, largestBytes: 0 }),
-  } as unknown as BrokerServices; // all that a connection needs beside its handlers
+  } as unknown as BrokerServices; // only the services that a connection needs besides its handlers
   const api = HANDLERS.get(ApiVersionsRequest.key);
   if (api === undefined) throw new Error("a broker answers ApiVersions");
   let begun = 0;

@@ -1,4 +1,6 @@
-/** A client that a quota holds back: its answer says for how long, and the connection is not read meanwhile (KIP-219). */
+/**
+ * A throttled client gets the throttle time in its response, and its connection is not read during that time (KIP-219).
+ */
 import { afterEach, expect, test, vi } from "vitest";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import { answersOf } from "./scripted-broker.js";

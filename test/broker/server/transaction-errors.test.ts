@@ -1,4 +1,7 @@
-/** What requests about transactions may be refused with, by version: what Apache Kafka 4.3 answers to them. Its clients give the producer up over any other error. */
+/**
+ * The error codes that transaction requests may return in each version, as in Apache Kafka 4.3. Kafka's clients treat
+ * any other error as fatal for the producer.
+ */
 import { expect, test } from "vitest";
 import {
   codeOf,

@@ -1,4 +1,7 @@
-/** UnregisterBroker in a cluster of whole nodes: taken by any broker, told by all, and undone by the next start of that node. */
+/**
+ * UnregisterBroker in a cluster of complete nodes: any broker accepts it, all brokers reflect it, and restarting the
+ * node reverses it.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -57,7 +60,7 @@ test("an unregistered broker is not listed, stays in its partitions' replica lis
   }
   await cluster.stop();
   await cluster.start();
-  await cluster.sim.sleep(100); // each has heard of the others
+  await cluster.sim.sleep(100); // lets every broker learn about the others
   expect(await cluster.withClient(1, listed)).toEqual([
     [1, 2, 3],
     [1, 2, 3],

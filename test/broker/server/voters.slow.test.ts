@@ -1,4 +1,4 @@
-/** Voters are removed and added by Kafka's own requests, in a cluster of whole nodes. */
+/** Voters are removed and added with Kafka's standard requests, in a cluster of complete nodes. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

@@ -1,4 +1,4 @@
-/** Requests of any API in any version, over a socket of its own, as whoever it says that it is. */
+/** A client with its own socket that sends any API in any version, as any user. */
 import { connect, type Socket } from "node:net";
 import { connect as connectTls, type SecureContextOptions } from "node:tls";
 import { APIS, type ApiName } from "../../../src/protocol/wire/supported-apis.js";
@@ -18,14 +18,14 @@ export class WireClient {
     socket.on("data", (chunk: Buffer) => {
       for (const frame of this.#splitter.push(chunk)) this.#waiting.shift()?.(frame);
     });
-    socket.on("error", () => undefined); // "close" follows
+    socket.on("error", () => undefined); // a "close" event follows
     socket.on("close", () => {
       this.#ended = true;
       for (const one of this.#waiting.splice(0)) one(null);
     });
   }
 
-  /** @param secure by TLS, with what it shows and trusts */
+  /** @param secure TLS options (client certificate and trusted CAs), or null for plaintext */
   static open(port: number, secure: SecureContextOptions | null = null): Promise<WireClient> {
     return new Promise((resolve, reject) => {
       const to = { host: "127.0.0.1", port, noDelay: true };
@@ -36,7 +36,7 @@ export class WireClient {
     });
   }
 
-  /** Null: the connection has ended without an answer. */
+  /** Resolves to null if the connection closes without a response. */
   async ask(name: ApiName, version: number, question: object): Promise<Json | null> {
     const api = APIS.find((one) => one.name === name);
     if (api === undefined) throw new Error(`there is no API ${name}`);
@@ -53,7 +53,7 @@ export class WireClient {
     return body as Json;
   }
 
-  /** @returns the error of the last answer */
+  /** @returns the error code of the last response */
   async logIn(user: string, password: string): Promise<number> {
     await this.ask("SaslHandshake", 1, { mechanism: "PLAIN" });
     const answer = await this.ask("SaslAuthenticate", 2, { authBytes: Buffer.from(`\0${user}\0${password}`) });

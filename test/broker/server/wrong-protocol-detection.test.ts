@@ -10,7 +10,7 @@ import type { BrokerServices } from "../../../src/broker/server/api-handler-depe
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";
 
-const LARGEST_BYTES = 0x7fffffff; // any length that is a number may be allowed
+const LARGEST_BYTES = 0x7fffffff; // the size limit may be as large as any valid frame length
 
 let making: HostMaking;
 afterEach(() => making.end());

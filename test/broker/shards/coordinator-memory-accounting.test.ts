@@ -69,7 +69,7 @@ test("state that was loaded above the limit has a bounded reserve for upkeep", (
   expect(share.usedBytes / LIMIT).toBeCloseTo(2.05);
 });
 
-test("a broker does not give away the memory that the shards of a failed one need while they load", () => {
+test("a broker keeps free the memory that a failed broker's shards need while they load", () => {
   const { pool, share, fill, shards } = broker(3, (partition) => partition % 3 === 0);
   fill("new");
   const loading = Array.from({ length: 8 }, () => new ShardMemory(pool));

@@ -26,7 +26,7 @@ async function coordinatorOf(kafka: TestCluster, keyType: number, key: string): 
   });
 }
 
-/** Joins the group, so that it has a state for orders. @returns the topic's id */
+/** Joins the group, so that the group has share state for the topic "orders". @returns the topic id */
 async function join(kafka: TestCluster): Promise<string> {
   const wire = await connect(kafka, await coordinatorOf(kafka, 0, GROUP));
   let memberEpoch = 0;
@@ -64,7 +64,7 @@ async function started(nodes: number) {
   const { send } = await producerOf(client(kafka));
   const topicId = await join(kafka);
   const a = await member(kafka, "a", topicId);
-  await a.fetch(300); // the group begins at the end of the log
+  await a.fetch(300); // the group starts at the log end offset
   await send(["0", "1", "2"]);
   expect(await a.fetch(LONG_MS)).toBe("0-2×1");
   return { kafka, send, topicId, a };

@@ -1,4 +1,7 @@
-/** Share partitions and their handlers on brokers of a HandCluster, with a coordinator in memory that a test can hold up or fail. */
+/**
+ * Share partitions and their handlers on the brokers of a HandCluster, with an in-memory coordinator that a test can
+ * block or fail.
+ */
 import type { Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { shareFetch } from "../../../src/broker/server/api/78-share-fetch.js";
 import { shareAcknowledge } from "../../../src/broker/server/api/79-share-acknowledge.js";
@@ -50,9 +53,9 @@ interface State {
 export class MemoryCoordinator implements Pick<Persister, "read" | "write"> {
   readonly states = new Map<number, State>();
   readonly writes: StateWrite[] = [];
-  /** Writes wait for it. */
+  /** Writes wait for this promise. */
   held: Promise<void> | null = null;
-  /** "lost": writes of partition 0 fail. "unanswered": they take effect, and fail. */
+  /** "lost": writes to partition 0 fail. "unanswered": they take effect but report a failure. */
   fault: "lost" | "unanswered" | null = null;
 
   initialize(partition: number, startOffset: number): void {
@@ -60,7 +63,7 @@ export class MemoryCoordinator implements Pick<Persister, "read" | "write"> {
     this.states.set(partition, { stateEpoch, leaderEpoch: 0, startOffset, stateBatches: [] });
   }
 
-  /** @returns what lets the writes go on */
+  /** @returns a function that unblocks the writes */
   hold(): () => void {
     let go = (): void => undefined;
     this.held = new Promise((resolve) => (go = resolve));
@@ -94,7 +97,7 @@ export class ShareCluster {
   readonly coordinator = new MemoryCoordinator();
   readonly services = new Map<number, BrokerServices>();
   readonly settings = new Map(DEFAULTS);
-  /** Dead letters that were handed over; `written` ends their sending. */
+  /** Dead letters passed to the writer. Calling `written` completes the send. */
   readonly letters: { readonly broker: number; readonly records: readonly DeadRecords[]; written(): void }[] = [];
   authorizer: Authorizer = ALLOW_ALL;
 
@@ -123,7 +126,8 @@ export class ShareCluster {
         new Promise((resolve) => this.letters.push({ broker, records, written: () => resolve("written") })),
       obstacle: () => null,
     };
-    const persister = this.coordinator as unknown as Persister; // a leader only reads and writes
+    // a leader uses only the persister's read and write calls
+    const persister = this.coordinator as unknown as Persister;
     const share = new SharePartitions(world, { replicas, coordination, settings, persister, deadLetters });
     const window = { samples: 11, sampleMs: 1_000 };
     const quotas = new ClientQuotas(world.clock, { requests: window, mutations: window });
@@ -139,7 +143,7 @@ export class ShareCluster {
     this.hand.write([{ kind: "config-changed", type: "group", name: "g", changes }]);
   }
 
-  /** One batch. */
+  /** Produces `count` records as one batch. */
   async produce(count: number, { partition = 0, bytes = 1, on = 1 } = {}): Promise<void> {
     const record = { key: null, value: Buffer.alloc(bytes), timestamp: this.hand.wallMs(on) };
     const item = { ref: { topicId: this.topicId, partition }, records: buildBatch(Array(count).fill(record)) };
@@ -151,7 +155,7 @@ export class ShareCluster {
   async moveLeader(to: number): Promise<void> {
     this.hand.elect(this.topicId, to);
     await this.hand.until(() => this.hand.state(to).role === "leader", "the new leader");
-    await this.hand.sim.sleep(600); // its followers have fetched
+    await this.hand.sim.sleep(600); // lets the followers fetch
   }
 
   member(memberId: string, broker = 1): Member {
@@ -163,7 +167,7 @@ export class ShareCluster {
   }
 }
 
-/** Of partition 0. */
+/** An acknowledgement for partition 0. */
 export type Ack = readonly [first: number, last: number, type: AcknowledgeType, reason?: string];
 
 const batchesOf = (acks: readonly Ack[]) =>
@@ -174,7 +178,7 @@ const batchesOf = (acks: readonly Ack[]) =>
     reason,
   }));
 
-/** A member with a connection of its own. */
+/** A group member with its own connection. */
 export class Member {
   epoch = 0;
   throttleMs = 0;
@@ -195,7 +199,10 @@ export class Member {
     return splitBatches(bytes).spans.map(({ position }) => baseOffsetAt(bytes, position));
   }
 
-  /** Ranges as `first-last×count`, behind `partition:` unless it is 0, and the names of errors. */
+  /**
+   * Returns error names, and acquired ranges as `first-last×count`. Partitions other than 0 have the prefix
+   * `partition:`.
+   */
   async fetch(asked: Partial<Input<typeof ShareFetchRequest>> & { acks?: readonly Ack[] } = {}): Promise<string> {
     const { topicId, coordinator } = this.cluster;
     const listed = this.epoch === 0 ? [...coordinator.states.keys()] : asked.acks === undefined ? [] : [0];

@@ -1,4 +1,4 @@
-/** Share sessions, and what ShareFetch and ShareAcknowledge refuse. */
+/** Share sessions, and the requests that ShareFetch and ShareAcknowledge reject. */
 import { afterEach, expect, test } from "vitest";
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";

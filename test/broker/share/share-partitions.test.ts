@@ -1,4 +1,4 @@
-/** Share partitions on real logs in simulated time: locks, waiting, the stored state, leaders that move. */
+/** Share partitions on real logs in simulated time: locks, delayed fetches, stored state and leader changes. */
 import { afterEach, describe, expect, test } from "vitest";
 import { offset } from "../../../src/platform/base/branded-id-types.js";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
@@ -13,7 +13,7 @@ let cluster: ShareCluster;
 const sleep = (ms: number) => cluster.hand.sim.sleep(ms);
 const nowMs = () => cluster.hand.sim.nowMs;
 
-/** With a batch of each of these sizes. */
+/** Starts with one batch for each size in `batches`. */
 async function start(batches: readonly number[], options: Parameters<typeof ShareCluster.make>[0] = {}) {
   cluster = await ShareCluster.make(options);
   for (const count of batches) await cluster.produce(count);
@@ -166,7 +166,7 @@ describe("waiting", () => {
 });
 
 describe("the log", () => {
-  test("batches of several MiB come whole", async () => {
+  test("batches of several MiB are delivered whole", async () => {
     const [a] = await start([]);
     for (let i = 0; i < 4; i++) await cluster.produce(1, { bytes: 699_000 });
     expect([await a.fetch(), a.batches]).toEqual(["0-3×1", [0, 1, 2, 3]]);

@@ -16,7 +16,10 @@ const OUTCOMES: Readonly<Record<string, RoundOutcome>> = {
   x: { is: "contested", claims: ["other"] },
 };
 
-/** One letter per round, and "!" for a confirmation. @returns the position of the round whose garbage may go */
+/**
+ * `steps` has one letter per round, and "!" for a confirmation.
+ * @returns the index of the round whose garbage may be deleted
+ */
 function deletableRound(steps: string): number | null {
   const events = Array.from(steps, (step, i): CleanerEvent => {
     const outcome = OUTCOMES[step];

@@ -5,7 +5,7 @@ import { DELAY_MS, range, T0, TieredStage } from "./tiered-stage.js";
 
 const DISABLED = { "remote.storage.enable": "false", "remote.log.delete.on.disable": "true" };
 
-/** Brokers 1 and 2 have the offsets 0 to 12, and broker 3 only the last. */
+/** Brokers 1 and 2 have offsets 0 to 12, and broker 3 has only the last offset. */
 async function unequalReplicas(): Promise<TieredStage> {
   const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1, 2]);
   await stage.write(13);
@@ -56,7 +56,8 @@ test("disabling is rejected while a replica is out of sync", async () => {
 test.each([0, 200, 400, 600, 800])("a later leader aligns a replica that was down for long: %i ms", async (extraMs) => {
   const stage = await unequalReplicas();
   const { coordination } = stage.services(2);
-  stage.replica(1).log.raiseStart = () => new Promise(() => undefined); // it crashes before the start is saved
+  // simulates a crash before the log start offset is saved
+  stage.replica(1).log.raiseStart = () => new Promise(() => undefined);
   await stage.alter(DISABLED);
   stage.down(3);
   await stage.inSync(2);
@@ -70,7 +71,7 @@ test.each([0, 200, 400, 600, 800])("a later leader aligns a replica that was dow
   await stage.until("the marker is gone", () => coordination.image.tiers.tombstones.size === 0);
 });
 
-test("a follower's start is ignored without the marker", async () => {
+test("a follower's log start offset is ignored without the marker", async () => {
   const stage = await TieredStage.make();
   await stage.create("plain", {}, [1, 2]);
   await stage.write(3, { topic: "plain" });
@@ -95,7 +96,7 @@ test.each([
   if (when === "down") stage.down(2);
   await stage.write(4);
   if (when !== "immediately") await stage.sim.sleep(DELAY_MS);
-  await stage.replica(3).log.deleteBelow(offset(below)); // as when its disk is full
+  await stage.replica(3).log.deleteBelow(offset(below)); // simulates the deletion that a full disk triggers
   await stage.write(1);
   await stage.sim.sleep(DELAY_MS);
   expect(startsOf(stage, [1, 3])).toEqual([0, below]);

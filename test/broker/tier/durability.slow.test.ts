@@ -14,7 +14,8 @@ test.each([".log", ".index"])(
     await stage.write(5);
     await stage.offloaded();
     const bytes = stage.bucket.objects.get(stage.keys(kind)[0] ?? "") as Uint8Array;
-    bytes[7] = (bytes[7] ?? 0) ^ 1; // in a batch, the base offset, which its own checksum does not cover
+    // in a data object this byte is part of the base offset, which the batch checksum does not cover
+    bytes[7] = (bytes[7] ?? 0) ^ 1;
     await stage.write(8);
     await stage.offloaded();
     await expect(stage.read()).rejects.toThrow("KAFKA_STORAGE_ERROR at offset 0");
@@ -195,19 +196,22 @@ test("a leader that has lost a segment file neither uploads the gap nor skips it
   expect(await stage.read()).toEqual(range(0, 16));
 });
 
-test.each([1, 2])("a producer snapshot that node %i has lost is rebuilt before its records leave", async (id) => {
-  const stage = await TieredStage.make({}, [1, 2]);
-  const heal = stage.bucket.inject({ outage: "fail" });
-  await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
-  await stage.write(8);
-  await stage.until("the roll has ended", () => stage.replica(id).log.segments[1]?.indexed === true);
-  stage.cluster.node(id).machine.disk.tree.unlink("/data/t-0/00000000000000000008.snapshot");
-  heal();
-  await stage.offloaded(id);
-  if (id === 2) await stage.moveTo(2);
-  await stage.moveTo(3);
-  expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
-});
+test.each([1, 2])(
+  "a producer snapshot that node %i has lost is rebuilt before its records are deleted locally",
+  async (id) => {
+    const stage = await TieredStage.make({}, [1, 2]);
+    const heal = stage.bucket.inject({ outage: "fail" });
+    await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+    await stage.write(8);
+    await stage.until("the roll has ended", () => stage.replica(id).log.segments[1]?.indexed === true);
+    stage.cluster.node(id).machine.disk.tree.unlink("/data/t-0/00000000000000000008.snapshot");
+    heal();
+    await stage.offloaded(id);
+    if (id === 2) await stage.moveTo(2);
+    await stage.moveTo(3);
+    expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+  },
+);
 
 test("a new follower gets the state of a producer snapshot that its leader has lost", async () => {
   const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1, 2]);
@@ -238,7 +242,7 @@ test("a follower whose restart was interrupted is restarted again, even if its l
   expect(stage.replica(2).log.hasProducer(7n)).toBe(true);
 });
 
-test("a producer snapshot that a restart has left unsynced is synced before its records leave", async () => {
+test("a producer snapshot left unsynced by a restart is synced before its records are deleted locally", async () => {
   const stage = await TieredStage.make({}, [1]);
   const heal = stage.bucket.inject({ outage: "fail" });
   await stage.write(1, { producer: { id: 7n, epoch: 0, sequence: 0 } });

@@ -38,7 +38,7 @@ test.each([
   ["shorten", ".log"],
   ["shorten", ".index"],
   ["shorten", ".manifest"],
-] as const)("records are uploaded again before they leave the disks (%s *%s)", async (how, suffix) => {
+] as const)("records are uploaded again before they are deleted locally (%s *%s)", async (how, suffix) => {
   const stage = await TieredStage.make(KEPT);
   await uploaded(stage, 13);
   damage(stage, stage.keys(suffix), how);
@@ -48,7 +48,7 @@ test.each([
 
 test("segments before a lost one are not uploaded again", async () => {
   const stage = await TieredStage.make(KEPT);
-  for (const count of [5, 4, 4]) await uploaded(stage, count); // the keys of one upload have no order
+  for (const count of [5, 4, 4]) await uploaded(stage, count); // the keys within one upload are unordered
   const [first, second = ""] = stage.keys(".log");
   damage(stage, [second], "remove");
   await stage.alter(OFFLOADED);
@@ -242,7 +242,8 @@ test.each([false, true])("a rebuild skips an abandoned upload, unless its record
   const index = stage.keys(".index")[0] ?? "";
   const blocks = decodeDocument(index, stage.bucket.objects.get(index) as Uint8Array) as Documents["index"];
   const data = Buffer.from(stage.bucket.objects.get(index.replace(".index", ".0.log")) as Uint8Array);
-  if (differs) for (const [, position] of headersOf(data)) data.writeUInt32BE(0, position + 17); // the batch's checksum
+  // overwrites each batch's checksum
+  if (differs) for (const [, position] of headersOf(data)) data.writeUInt32BE(0, position + 17);
   const copy = index.replace(/-\w{16}\.index$/, "-0123456789abcdef");
   const copied = blocks.map((block) => ({ ...block, crc: crc32c(data) }));
   stage.bucket.objects.set(`${copy}.index`, encodeDocument(`${copy}.index`, copied));

@@ -1,4 +1,4 @@
-/** How much a replay downloads, and how long it takes, if the cache is smaller than one block per partition. */
+/** How much a replay downloads, and how long it takes, when the cache holds less than one block per partition. */
 import { expect, test } from "vitest";
 import { MEMORY } from "../../../src/broker/tier/bucket.js";
 import { BLOCK_BYTES } from "../../../src/broker/tier/object-formats.js";

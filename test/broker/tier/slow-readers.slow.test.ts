@@ -1,4 +1,4 @@
-/** Slow readers of the bucket neither starve nor starve others. */
+/** Slow readers of the bucket are not starved, and do not starve other readers. */
 import { expect, test } from "vitest";
 import { MEMORY } from "../../../src/broker/tier/bucket.js";
 import { BLOCK_BYTES } from "../../../src/broker/tier/object-formats.js";

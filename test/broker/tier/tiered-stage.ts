@@ -1,4 +1,7 @@
-/** Three nodes in simulated time with a tiered topic "t". A record's value is its offset, and a segment has four. */
+/**
+ * Three nodes in simulated time with a tiered topic "t". A record's value is its offset, and each segment holds four
+ * records.
+ */
 import { expect, onTestFinished } from "vitest";
 import type { Replica } from "../../../src/broker/replication/replica.js";
 import type { FetchedPartition, FetchItem } from "../../../src/broker/replication/request-types.js";
@@ -30,7 +33,7 @@ export class TieredStage extends LiveCluster {
     return stage;
   }
 
-  /** Without a topic. @param seed decides the cluster id */
+  /** Starts a cluster without a topic. @param seed determines the cluster id */
   static async empty(broker: Settings = {}, seed?: number): Promise<TieredStage> {
     const settings = {
       "remote.log.storage.url": "s3://bucket/prefix",
@@ -65,7 +68,7 @@ export class TieredStage extends LiveCluster {
     return this.replica().tier?.row ?? EMPTY_ROW;
   }
 
-  /** The keys of all objects but claims. */
+  /** The keys of all objects except claims. */
   keys(suffix = ""): readonly string[] {
     return this.bucket.keys().filter((key) => !key.includes("/claims/") && key.endsWith(suffix));
   }

@@ -1,4 +1,4 @@
-/** Whole transactions of a client that people use, over real sockets. */
+/** Complete transactions from a real client library, over real sockets. */
 import { Kafka, logLevel, type Consumer, type KafkaMessage } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -12,8 +12,8 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 /**
- * Each record once, by its place in the log. kafkajs hands out some of them again when their leader moves: it asks the new one from where it is, while records that
- * the old one has sent are still being handled.
+ * Deduplicates records by their position in the log. kafkajs redelivers some records after a leader change, because it
+ * fetches from the new leader at its current offset while records from the old leader are still being processed.
  */
 async function read(topic: string, count: number): Promise<readonly string[]> {
   const consumer: Consumer = kafka.consumer({ groupId: `reads ${topic}` });

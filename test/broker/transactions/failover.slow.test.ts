@@ -1,4 +1,4 @@
-/** A transaction whose coordinator, or a leader of its partitions, is killed after any of its steps: all of it is there in the end, or nothing. */
+/** A transaction stays atomic when its coordinator or one of its partition leaders is killed after any step. */
 import { describe, expect, test } from "vitest";
 import { SimProducer, TOPIC, TransactionSim } from "./sim-cluster.js";
 

@@ -1,4 +1,4 @@
-/** Transactions that are open in a partition though nobody will ever end them. */
+/** Hanging transactions: they are open in a partition, but no coordinator will end them. */
 import { describe, expect, test } from "vitest";
 import {
   DescribeProducersRequest,
@@ -51,7 +51,7 @@ describe("resolving an open transaction in a partition", () => {
 
 const UNASKED = { "transaction.partition.verification.enable": "false" };
 
-/** Writes to partition 1, which the coordinator was never told of. */
+/** Writes to partition 1 without adding it to the transaction at the coordinator. */
 async function hang(cluster: TransactionSim): Promise<void> {
   const producer = new SimProducer(cluster, "classic");
   expect(await producer.begin()).toBe("NONE");
@@ -87,7 +87,7 @@ test.each(["classic", "rising"] as const)(
         .topic(TOPIC)
         ?.partition(0)
         ?.replicas.find((id) => id !== leader) ?? 0;
-    cluster.down(follower); // it has the record, and will not have the marker
+    cluster.down(follower); // this follower has the record but will miss the marker
     expect(await producer.end("commit")).toBe("NONE");
     await cluster.sim.until(
       "the leader has the marker",

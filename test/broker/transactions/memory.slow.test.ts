@@ -1,4 +1,4 @@
-/** Transactional ids stay within their share of memory, and those that exist keep working. */
+/** Transactional ids stay within their memory budget, and existing ids keep working. */
 import { afterEach, expect, test } from "vitest";
 import { PARTITION_ENTRIES_MIN, producerMemory } from "../../../src/broker/log/producers/producer-memory.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

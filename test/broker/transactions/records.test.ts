@@ -31,7 +31,7 @@ const written = goldenLines<AsWritten>("internal/as-written.ndjson").filter(
 
 function transactionOf({ name, value }: AsWritten): Transaction {
   return {
-    status: name.split("-")[1] as Status, // the vectors are named by it
+    status: name.split("-")[1] as Status, // the name of each test vector contains the status
     producerId: goldenNumber(value.producerId),
     producerEpoch: value.producerEpoch,
     previousProducerId: NO_PRODUCER,
@@ -53,7 +53,7 @@ describe("records match those of Kafka's coordinator", () => {
     const { transactionalId } = line.key;
     const [key, value] = [Buffer.from(line.keyHex, "hex"), Buffer.from(line.valueHex, "hex")];
     expect(decodeTransactionRecord(storedRecord(key, value))).toEqual({ transactionalId, transaction });
-    if (line.value.clientTransactionVersion !== 2) return; // ours are those of transaction.version 2
+    if (line.value.clientTransactionVersion !== 2) return; // Kontiki writes only the records of transaction.version 2
     const made = transactionRecord(transactionalId, transaction);
     expect([hex(made.key), hex(made.value)]).toEqual([line.keyHex, line.valueHex]);
   });

@@ -1,13 +1,14 @@
 /**
- * The rules against a simple model: producers of both protocols share one transactional id, lose answers and repeat questions, old requests come late, time
- * runs out, and coordinators forget what is not in the log. Whatever happens:
+ * Checks the transaction rules against a simple model. Producers of both protocols share one transactional id, lose
+ * responses and retry requests. Old requests arrive late, transactions time out, and coordinators lose the state that
+ * is not in the log. Invariants:
  *
- *  T1  no epoch of a producer id goes back
- *  T2  a transaction ends in one way
- *  T3  whoever is told that its transaction is committed, or aborted, is told the truth
- *  T4  no two producers are given the same id and epoch
- *  T5  a late request of an earlier epoch changes nothing
- *  T6  after a producer has begun, those before it change nothing and are told so
+ *  T1  the epoch of a producer id never decreases
+ *  T2  a transaction has exactly one outcome
+ *  T3  a commit or abort that is reported to a producer is the actual outcome
+ *  T4  no two producers get the same id and epoch
+ *  T5  a late request from an earlier epoch changes nothing
+ *  T6  after a producer has initialized, earlier producers change nothing and are fenced
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -35,7 +36,7 @@ type Command =
     }
   | { readonly do: "mark" | "expire" | "forget" };
 
-/** One producer most of the time, else nobody gets far. */
+/** Usually picks the same producer; otherwise fencing would keep every producer from making progress. */
 const who = fc.constantFrom(0, 0, 0, 0, 0, 0, 1, 2);
 const lost = fc.nat(7).map((n) => n === 0);
 const command: fc.Arbitrary<Command> = fc.oneof(
@@ -63,9 +64,9 @@ type Request = (transaction: Transaction | null, newProducerId: bigint | null) =
 
 class Producer {
   name: ProducerIdAndEpoch | null = null;
-  /** The transaction that it writes to, as the model counts them. */
+  /** The model's index of the transaction that this producer writes to. */
   writes: number | null = null;
-  /** Asked, and not answered: an application may only ask the same again, or begin anew. */
+  /** The unanswered request. An application may only retry it or initialize again. */
   asked: "commit" | "abort" | "renew" | "begin" | null = null;
   readonly sent: { readonly name: ProducerIdAndEpoch | null; readonly request: Request }[] = [];
 
@@ -74,7 +75,7 @@ class Producer {
 
 class Model {
   transaction: Transaction | null = null;
-  /** Fate of each transaction, in order. */
+  /** The outcome of each transaction, in order. */
   readonly fates: ("commit" | "abort" | null)[] = [];
   readonly epochs = new Map<bigint, number>();
   readonly holders = new Map<string, Producer>();
@@ -89,7 +90,7 @@ class Model {
 
   drawn = (): bigint => ++this.#ids;
 
-  /** Asks until no id is missing, and applies what is decided. */
+  /** Runs the request, repeats it with a new producer id if it needs one, and applies the decision. */
   ask<Answer>(request: (transaction: Transaction | null, newProducerId: bigint | null) => Decision<Answer>): Answer {
     let decision = request(this.transaction, null);
     if (decision.do === "needs-producer-id") decision = request(this.transaction, this.drawn());
@@ -139,18 +140,19 @@ class Model {
         return;
       }
       default:
-        this.#runProducer(this.producers[command.who] as Producer, command); // there are as many as the commands say
+        // commands refer only to existing producers
+        this.#runProducer(this.producers[command.who] as Producer, command);
     }
   }
 
-  /** Time is over. */
+  /** The transaction times out. */
   #expire(transaction: Transaction): void {
     const next = abortOpen(transaction, { ...this.circumstances, newProducerId: this.drawn() });
     if (next === null) throw new Error("an id is there");
     this.apply(next);
   }
 
-  /** Clients repeat what was not answered, and begin before anything else. */
+  /** Clients retry an unanswered request, and initialize before sending any other request. */
   #runProducer(producer: Producer, { do: wanted, lost }: Extract<Command, { readonly who: number }>): void {
     const isFree = wanted === "begin" || wanted === "late";
     const what = isFree ? wanted : (producer.asked ?? (producer.name === null ? "begin" : wanted));
@@ -215,7 +217,7 @@ class Model {
     const outcome = this.ask(request);
     if (!outcome.ok && outcome.error === "INVALID_TXN_STATE" && !lost) {
       expect([result, this.fates[writes]], "T3: its time was over before it asked").toEqual(["commit", "abort"]);
-      producer.asked = "abort"; // which is then told what has become of it
+      producer.asked = "abort"; // the abort then reports the transaction's outcome
       return;
     }
     if (!outcome.ok && outcome.error !== "CONCURRENT_TRANSACTIONS" && !lost)
@@ -229,7 +231,7 @@ class Model {
     this.give(producer, outcome);
   }
 
-  /** Whoever is refused is not the one who has the id. */
+  /** A rejected producer must not be the current owner of the transactional id. */
   #fenced(producer: Producer, error: string): void {
     expect(["PRODUCER_FENCED", "INVALID_PRODUCER_ID_MAPPING"], error).toContain(error);
     const { transaction, fates } = this;
@@ -238,7 +240,7 @@ class Model {
       name?.producerId === transaction?.producerId && name?.producerEpoch === transaction?.producerEpoch,
       "T6: only others are fenced",
     ).toBe(false);
-    // Only a lost answer leaves it open how a transaction ended.
+    // The outcome of a transaction is uncertain only if a response was lost.
     if (writes !== null && asked === null)
       expect(fates[writes], "what a fenced producer wrote is gone").not.toBe("commit");
     producer.name = null;
@@ -246,7 +248,7 @@ class Model {
     producer.asked = null;
   }
 
-  /** An earlier request of a producer comes once more, when it has gone on since. */
+  /** Delivers an old request again after its producer has moved to a new id or epoch. */
   #late({ sent, name }: Producer): void {
     const earlier = sent.findLast((one) => one.name !== name);
     if (earlier === undefined || name === null) return;
@@ -265,7 +267,7 @@ test.each([
       const model = new Model(rising);
       model.run({ do: "begin", who: 0, lost: false });
       if (old) {
-        // The epochs are about to run out.
+        // The producer epoch is close to its maximum.
         const [first] = model.producers as [Producer];
         if (model.transaction !== null) model.transaction = { ...model.transaction, producerEpoch: EPOCH_LAST - 2 };
         model.give(first, { producerId: 1n, producerEpoch: EPOCH_LAST - 2 });

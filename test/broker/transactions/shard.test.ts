@@ -1,4 +1,7 @@
-/** One partition of the transactions topic and its coordinator: markers follow what is committed, and are followed by what ends the transaction. */
+/**
+ * One partition of the transactions topic and its coordinator. Markers are sent after the decision is committed, and
+ * the completion record is written after the markers.
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CoordinatorContext } from "../../../src/broker/shards/coordinator-context.js";
 import { begin } from "../../../src/broker/transactions/init-producer-id.js";
@@ -15,10 +18,10 @@ const OPTIONS = { loadBytes: 1_000_000, batchMaxBytes: 1_000_000, commitTimeoutM
 const time = new SimTime();
 let partition: Partition;
 let context: CoordinatorContext<TransactionShard>;
-/** Transactions whose partitions are being told. */
+/** Transactions whose markers are being sent. */
 let telling: { readonly ended: EndedTransaction; readonly done: () => void }[];
 
-/** A new process leads the partition. */
+/** Makes a new process the leader of the partition. */
 async function lead(): Promise<void> {
   context?.close();
   telling = [];
@@ -33,7 +36,7 @@ async function lead(): Promise<void> {
   await time.settle();
 }
 
-/** What comes of it without waiting. */
+/** Returns the result without advancing the clock. */
 async function now<Answer>(asked: Promise<Answer>): Promise<Answer> {
   await time.settle();
   return await asked;
@@ -108,7 +111,7 @@ test("a completion that is committed late does not end the next transaction, who
   await time.settle();
   void add();
   void finish(false);
-  await time.advance(10_000); // nobody waits for the first end any more
+  await time.advance(10_000); // the wait for the first completion times out
   expect([status(), telling.length]).toEqual(["PrepareAbort", 1]);
   partition.commit();
   await time.settle();

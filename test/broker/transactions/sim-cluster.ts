@@ -1,4 +1,7 @@
-/** Three nodes in simulated time, a producer that says one thing at a time, and what readers of committed data see in the end. */
+/**
+ * Three nodes in simulated time, a producer that sends one request at a time, and helpers that read the final committed
+ * data.
+ */
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -35,7 +38,7 @@ const PATIENCE_MS = 60_000;
 export class TransactionSim extends LiveCluster {
   readonly #clients = new Map<number, KafkaClient>();
 
-  /** Nodes that were killed come back after a while. */
+  /** Killed nodes restart after a delay. */
   static async withTopic(
     settings: Readonly<Record<string, string>> = {},
     topic: { readonly replicationFactor: number; readonly configs: Readonly<Record<string, string>> } = {
@@ -56,7 +59,7 @@ export class TransactionSim extends LiveCluster {
     return cluster;
   }
 
-  /** The same one until it ends. */
+  /** Returns a cached client, and reconnects if its connection has closed. */
   async client(id: number): Promise<KafkaClient> {
     const known = this.#clients.get(id);
     if (known !== undefined && !known.ended) return known;
@@ -65,7 +68,7 @@ export class TransactionSim extends LiveCluster {
     return client;
   }
 
-  /** Asks again while that can help, as clients do. @param ask null where nobody has answered */
+  /** Retries on retriable errors, as clients do. @param ask returns null if there was no response */
   async insist(what: string, ask: () => Promise<ErrorName | null>): Promise<ErrorName> {
     const untilMs = this.sim.nowMs + PATIENCE_MS;
     let last: ErrorName | null = null;
@@ -81,7 +84,7 @@ export class TransactionSim extends LiveCluster {
     throw new Error(`${what}: no answer that counts within ${PATIENCE_MS} ms, the last was ${last}`);
   }
 
-  /** Is no transaction open there? */
+  /** Whether the partition has no open transaction. */
   async isStable(partition: number): Promise<boolean> {
     const leader = await this.client(this.leaderOf(TOPIC, partition) ?? 0);
     const end = async (isolationLevel: number) => {
@@ -96,14 +99,14 @@ export class TransactionSim extends LiveCluster {
     return (await end(0)) === (await end(1));
   }
 
-  /** Everything that readers of committed data see, once no transaction is open. */
+  /** All records that a read_committed consumer sees once no transaction is open. */
   async committed(partition: number): Promise<readonly number[]> {
     const seen: number[] = [];
     let at = 0;
     await this.insist(`reading ${TOPIC}-${partition}`, async () => {
       const leader = this.leaderOf(TOPIC, partition);
       if (leader === null) return null;
-      // A new leader's high watermark may be behind for a moment. A fetch does not say so, but this does.
+      // A new leader's high watermark may lag briefly. A fetch does not reveal that, but this request does.
       const latest = await (
         await this.client(leader)
       ).ask(ListOffsetsRequest, ListOffsetsResponse, {
@@ -162,7 +165,7 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "UNKNOWN_LEADER_EPOCH",
 ]);
 
-/** The versions that a client speaks: `rising` ones get a new epoch with each transaction. */
+/** The API versions of each client protocol. `rising` clients get a new epoch with each transaction. */
 const VERSIONS = {
   classic: { produce: 11, addPartitions: 3, endTxn: 4 },
   rising: { produce: 12, addPartitions: 3, endTxn: 5 },
@@ -179,7 +182,7 @@ export class SimProducer {
     readonly timeoutMs = 60_000,
   ) {}
 
-  /** One question to the coordinator, whoever that is now. */
+  /** Sends one request to the current coordinator. */
   async #ask<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
@@ -221,7 +224,8 @@ export class SimProducer {
   }
 
   add(partitions: readonly number[]): Promise<ErrorName> {
-    if (this.protocol === "rising") return Promise.resolve("NONE"); // partitions join as they are written
+    // partitions are added implicitly by the first write
+    if (this.protocol === "rising") return Promise.resolve("NONE");
     return this.cluster.insist("AddPartitionsToTxn", async () => {
       const value = {
         v3AndBelowTransactionalId: TRANSACTIONAL_ID,

@@ -1,4 +1,7 @@
-/** The table of transactional ids: what rests in it as a few bytes comes back as it was, and a walk through the ids may take its time. */
+/**
+ * The table of transactional ids: compactly encoded idle entries decode unchanged, and a scan tolerates concurrent
+ * changes.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
@@ -51,7 +54,7 @@ test("the table returns the latest state of every transactional id", () => {
         } else {
           table.set(id, next);
           model.set(id, next);
-          // Who carries an end out goes by the object itself.
+          // The code that completes a transaction relies on object identity.
           if (isOpen(next) || isEnding(next)) expect(table.get(id)).toBe(next);
         }
       }

@@ -38,7 +38,7 @@ afterAll(() => sim.close());
 const NOBODY = { host: "127.0.0.1", port: 28_151 };
 let broker: FakeBroker;
 let client: KafkaClient;
-/** What the quorum's leader reports of the broker that clients are sent to. */
+/** The status that the quorum leader reports for the advertised broker. */
 let life: "heard" | "silent" | "awaited" | "untold" = "untold";
 beforeEach(async () => {
   broker = await fakeBroker(world, [
@@ -116,15 +116,18 @@ test.each([
   ["silent", false, /^1 of 1 broker is down\nbroker 1: the broker is down: restart it; "kontiki status"/m],
   ["awaited", false, /^1 of 1 broker is down$/m],
   ["untold", null, /^1 of 1 broker is not reachable from here: either down .* or not at the address/m],
-] as const)("check, where the others have %s it", async (heard, running, says) => {
-  life = heard;
-  const { text, data, exitCode } = await check(client);
-  expect(text).toMatch(says);
-  expect(data).toMatchObject({ healthy: false, brokers: [{ id: 1, reached: false, result: "refused", running }] });
-  expect(exitCode).toBe(2);
-});
+] as const)(
+  "check gives the right diagnosis for a broker whose status at the quorum is %s",
+  async (heard, running, says) => {
+    life = heard;
+    const { text, data, exitCode } = await check(client);
+    expect(text).toMatch(says);
+    expect(data).toMatchObject({ healthy: false, brokers: [{ id: 1, reached: false, result: "refused", running }] });
+    expect(exitCode).toBe(2);
+  },
+);
 
-test("a broker that is no member of the quorum runs if it is listed for longer than its session", () => {
+test("a broker outside the quorum counts as running if it stays listed beyond its session timeout", () => {
   const quorum = { kind: "led", quorum: { voters: [], observers: [] } } as unknown as LivenessSnapshot["quorum"];
   const look = (atMs: number, ...listed: readonly number[]): LivenessSnapshot => ({
     atMs,

@@ -1,4 +1,4 @@
-/** The routes of ClusterClient, in virtual time, against three brokers that answer what the test says. */
+/** Request routing in ClusterClient, in virtual time, against three brokers with scripted responses. */
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
 import { commandWording } from "../../../src/cli/connect/error-messages.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
@@ -73,14 +73,14 @@ beforeEach(async () => {
 });
 afterEach(() => clusters.splice(0).forEach((cluster) => cluster.close()));
 
-test("any broker is one that it has learnt of, once the first is dead", async () => {
+test("a request for any broker goes to a discovered broker once the bootstrap broker is dead", async () => {
   const cluster = open();
   await cluster.lookUp([]);
   await set(1, "dead");
   expect(await cluster.anyBroker(whoAnswers)).toBe(2);
 });
 
-test("a broker that is avoided comes last, although it answers", async () => {
+test("an avoided broker is tried last, even if it responds", async () => {
   const cluster = open();
   await cluster.lookUp([]);
   cluster.avoid();
@@ -89,14 +89,14 @@ test("a broker that is avoided comes last, although it answers", async () => {
   expect(await cluster.anyBroker(whoAnswers, 0)).toBe(3);
 });
 
-test("an error that is not Retriable ends the retries at once", async () => {
+test("an error that is not Retriable ends the retries immediately", async () => {
   let attempts = 0;
   const failing = open().anyBroker(() => Promise.reject(new (++attempts < 3 ? Retriable : UserError)("no")));
   await expect(failing).rejects.toThrow("no");
   expect(attempts).toBe(3);
 });
 
-test("each leader is asked once, for all of its partitions", async () => {
+test("each leader gets one request for all of its partitions", async () => {
   const cluster = open();
   await cluster.refresh(["orders"]);
   const asked = await cluster.atLeaders([0, 1, 2].map(orders), (leader, led) =>
@@ -108,7 +108,7 @@ test("each leader is asked once, for all of its partitions", async () => {
   ]);
 });
 
-test("callers share the connection of a lane, and lanes do not", async () => {
+test("callers on the same lane share a connection, and different lanes do not", async () => {
   const cluster = open();
   await cluster.lookUp([]);
   const [a, b, c] = await Promise.all([cluster.connection(2), cluster.connection(2), cluster.connection(2, 1)]);
@@ -141,17 +141,17 @@ test("the coordinator is looked up again for each attempt", async () => {
   expect(await open().atCoordinator("g", whoAnswers)).toBe(3);
 });
 
-test("every broker means those that answer, and a frozen one costs only the grace", async () => {
+test("a request to every broker returns those that respond, and a frozen one costs only the grace period", async () => {
   await set(2, "frozen");
   const cluster = open();
   const description = await cluster.describe();
   const beganMs = world.clock.nowMs();
   const { clients } = await cluster.everyBroker(description, 700);
   expect([...clients.keys()]).toEqual([1, 3]);
-  expect(world.clock.nowMs() - beganMs).toBeLessThan(2_000); // in virtual time; its deadline is 5 s
+  expect(world.clock.nowMs() - beganMs).toBeLessThan(2_000); // in virtual time; the request's deadline is 5 s
 });
 
-test("a refusal has the code, the missing right and its cluster, which the message names once", async () => {
+test("a rejection carries its code, the missing permission and the cluster, which the message names once", async () => {
   state.topicError = errorCode("TOPIC_AUTHORIZATION_FAILED");
   const cluster = open("source", { user: "a b", aim: (command) => `${command} --bootstrap old:9092` });
   const command = "kontiki acls add --allow 'a b' --topic orders --operation describe --bootstrap old:9092";
@@ -166,7 +166,7 @@ test("a refusal has the code, the missing right and its cluster, which the messa
   });
 });
 
-test("one fault is put into the words of whoever shows it", async () => {
+test("the same fault is worded by the caller that displays it", async () => {
   await set(1, "dead");
   const errorOf = (more: Partial<ConnectOptions>) =>
     open(undefined, more)

@@ -1,4 +1,4 @@
-/** Lists from three brokers whose metadata the test decides. */
+/** Listing across three brokers whose metadata the test controls. */
 import { afterAll, expect, test } from "vitest";
 import { GROUPS, listAtCoordinators } from "../../../src/client/cluster/list-across-coordinators.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";

@@ -1,4 +1,4 @@
-/** Who leads what, from the responses of brokers that may be behind. */
+/** Tracking of partition leaders from Metadata responses that may be stale. */
 import { expect, test } from "vitest";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { ClusterMetadata } from "../../../src/client/connection/cluster-metadata.js";
@@ -32,7 +32,7 @@ test.each([
   expect(metadata.leader("t", 0)?.id ?? null).toBe(leader);
 });
 
-test("without topic ids the newest response counts, since epochs may begin anew", () => {
+test("without topic ids the newest response wins, because leader epochs may restart", () => {
   const metadata = new ClusterMetadata();
   metadata.update(response(NO_UUID, [[1, 5]]));
   metadata.update(response(NO_UUID, [[2, 0]]));

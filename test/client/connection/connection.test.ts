@@ -1,4 +1,7 @@
-/** One connection of a client: responses meet their requests, and whatever ends it is reported to each request once. */
+/**
+ * A single client connection: responses are matched to requests, and a connection failure is reported once to each
+ * request.
+ */
 import { expect, test } from "vitest";
 import { BrokerConnection, type ConnectionOptions } from "../../../src/client/connection/connection.js";
 import {
@@ -14,12 +17,12 @@ import type { Connection, ConnectionEnd } from "../../../src/platform/world/netw
 const VERSION = 4;
 const TIMEOUT_MS = 1_000;
 
-/** Both ends in one place, and time that stands still until a test moves it. */
+/** Both ends of a connection, with a clock that only the test advances. */
 class Stage {
   readonly connection: BrokerConnection;
   readonly outcomes: string[] = [];
   isDestroyed = false;
-  /** Written bytes that the link has not carried yet. */
+  /** Bytes that were written but not yet transmitted. */
   unacknowledged = 0;
   #nowMs = 0;
   #timers: { readonly atMs: number; readonly fire: () => void }[] = [];
@@ -58,7 +61,7 @@ class Stage {
     });
   }
 
-  /** What becomes of it is noted under this name. */
+  /** Sends a request, and records its outcome under `name`. */
   request(name: string, timeoutMs = TIMEOUT_MS, bytes = 1): void {
     this.connection.send(
       HeartbeatRequest,
@@ -72,7 +75,7 @@ class Stage {
     );
   }
 
-  /** The response to the request that was sent as the nth, from 0. Its error code is that number. */
+  /** The response to the nth request (zero-based), with `nth` as its error code. */
   response(nth: number): Buffer {
     const body = HeartbeatResponse.encode({ throttleTimeMs: 0, errorCode: nth }, VERSION);
     return Buffer.concat(encodeResponseFrame(HeartbeatRequest.key, VERSION, this.#requests[nth] ?? -1, body));
@@ -95,7 +98,7 @@ class Stage {
   }
 }
 
-test("requests are pipelined, and each gets its own response, however the bytes are cut", () => {
+test("requests are pipelined, and each gets its own response, however the bytes are chunked", () => {
   const stage = new Stage();
   for (const name of ["a", "b", "c"]) stage.request(name);
   expect(stage.connection.inFlight).toBe(3);
@@ -105,7 +108,7 @@ test("requests are pipelined, and each gets its own response, however the bytes 
   expect([stage.connection.inFlight, stage.timers, stage.connection.isOpen]).toEqual([0, 0, true]);
 });
 
-test("a late response costs the connection, and all requests in flight learn of it once", () => {
+test("a late response closes the connection, and each request in flight fails once", () => {
   const stage = new Stage();
   stage.request("a");
   stage.request("b", 5 * TIMEOUT_MS);
@@ -119,7 +122,7 @@ test("a late response costs the connection, and all requests in flight learn of 
   expect(stage.outcomes.slice(2)).toEqual([`c: ${loss}`]);
 });
 
-test("where late responses are skipped, the next request still gets its own", () => {
+test("if late responses are skipped, the next request still gets its own response", () => {
   const stage = new Stage({ lateResponse: "skip" });
   stage.request("a");
   stage.pass(TIMEOUT_MS);
@@ -129,7 +132,7 @@ test("where late responses are skipped, the next request still gets its own", ()
   expect(stage.connection.isOpen).toBe(true);
 });
 
-test("a response out of order ends the connection, or is an error where the owner wants one", () => {
+test("an out-of-order response closes the connection, or is an error if the owner prefers that", () => {
   const stage = new Stage();
   stage.request("a");
   stage.request("b");
@@ -146,7 +149,7 @@ test("a response out of order ends the connection, or is an error where the owne
   expect(() => strict.receive(Buffer.concat([strict.response(0), strict.response(0)]))).toThrow(/none is in flight/);
 });
 
-test("a response that cannot be decoded fails its own request alone", () => {
+test("a response that cannot be decoded fails only its own request", () => {
   const stage = new Stage();
   stage.request("a");
   stage.request("b");
@@ -156,7 +159,7 @@ test("a response that cannot be decoded fails its own request alone", () => {
   expect(stage.outcomes).toEqual(["a: ProtocolError", "b: 1"]);
 });
 
-test("a TLS server is recognised by its alert, and other programs by bytes that are no frame", () => {
+test("a TLS server is recognized by its alert, and other programs by an invalid frame", () => {
   const secure = new Stage();
   secure.request("a");
   secure.receive(Buffer.from([21, 3, 3, 0, 2, 2, 70]));
@@ -169,7 +172,7 @@ test("a TLS server is recognised by its alert, and other programs by bytes that 
   ]);
 });
 
-test("a callback may close the connection: what else has come is dropped", () => {
+test("a callback may close the connection, and the remaining received data is dropped", () => {
   const stage = new Stage();
   stage.connection.send(
     HeartbeatRequest,
@@ -185,7 +188,7 @@ test("a callback may close the connection: what else has come is dropped", () =>
   expect(stage.outcomes).toEqual(["b: connection lost: closed"]);
 });
 
-test("one-way requests take a number, and no response is expected", () => {
+test("one-way requests use a correlation id, and expect no response", () => {
   const stage = new Stage();
   const beat = { groupId: "a", generationId: 1, memberId: "m" };
   expect(stage.connection.sendOneWay(HeartbeatRequest, VERSION, beat)).toBe(true);

@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { isRetriable, remedyFor } from "../../../src/client/connection/retriable.js";
 
-/** From Apache Kafka 4.3: errors after which its clients refresh their metadata. Those of elections are answers to a single command. */
+/**
+ * Errors after which Apache Kafka 4.3 clients refresh their metadata. Election errors are omitted, because only one
+ * command receives them.
+ */
 const REFRESH: readonly ErrorName[] = [
   "UNKNOWN_TOPIC_OR_PARTITION",
   "LEADER_NOT_AVAILABLE",

@@ -1,4 +1,4 @@
-/** Batches of one partition as its leader answers them: cut, sent again, and named by lines. */
+/** How one partition's batches are split and resent as the leader responds, and how outcomes map to input lines. */
 import { expect, test } from "vitest";
 import { PartitionQueue, type BatchError } from "../../../src/client/producer/partition-queue.js";
 import { WrittenLines } from "../../../src/tools/records/written-lines.js";
@@ -18,17 +18,17 @@ const next = (lane: PartitionQueue<Line>, maxBytes = Infinity) => {
 };
 const tooLarge: BatchError = { error: "MESSAGE_TOO_LARGE", message: "no", wrong: [] };
 
-test("a batch stays what it is until it is answered, the next one counts on from it", () => {
+test("a batch is unchanged until it is acknowledged, and the next batch continues its sequence", () => {
   const lane = laneOf(10);
   expect(next(lane, 600)).toEqual({ records: 4, sequence: 0 });
-  expect(lane.next(100_000)).toBe(lane.next(1)); // sent again, the same bytes
+  expect(lane.next(100_000)).toBe(lane.next(1)); // a retry sends the same bytes
   expect(numbers(lane.acknowledged())).toEqual([1, 2, 3, 4]);
   expect(next(lane)).toEqual({ records: 6, sequence: 4 });
   lane.acknowledged();
   expect(lane.isEmpty).toBe(true);
 });
 
-test("a refused batch takes no numbers; it is halved until the line at fault is alone", () => {
+test("a rejected batch uses no sequence numbers, and is halved until the offending line is isolated", () => {
   const lane = laneOf(4);
   expect(next(lane)).toEqual({ records: 4, sequence: 0 });
   expect(lane.rejected(tooLarge)).toEqual([]);
@@ -40,7 +40,7 @@ test("a refused batch takes no numbers; it is halved until the line at fault is 
   expect(numbers(lane.acknowledged())).toEqual([2]);
 });
 
-test("where the leader names the records, the others go without them", () => {
+test("if the leader identifies the invalid records, the other records are resent without them", () => {
   const lane = laneOf(5, 11);
   next(lane);
   expect(
@@ -60,7 +60,7 @@ test("where the leader names the records, the others go without them", () => {
   expect(numbers(lane.acknowledged())).toEqual([11, 13, 15]);
 });
 
-test("a leader that names a record which the batch does not have is asked with half of it, not for ever the same", () => {
+test("a batch is halved, not resent forever, if the leader blames a record that it does not contain", () => {
   const lane = laneOf(4);
   next(lane);
   expect(lane.rejected({ error: "INVALID_RECORD", message: "no", wrong: [{ index: 9, message: null }] })).toEqual([]);
@@ -74,7 +74,7 @@ test("an error that is not about records is returned to the caller, and leaves n
   expect(numbers(lane.abandon().inDoubt)).toEqual([]);
 });
 
-test("unless it was sent before: the first answer that did not come may have been a yes", () => {
+test("the lines of a resent batch stay in doubt, because the unanswered first attempt may have succeeded", () => {
   const lane = laneOf(2);
   next(lane);
   next(lane);
@@ -82,7 +82,7 @@ test("unless it was sent before: the first answer that did not come may have bee
   expect(numbers(lane.abandon().inDoubt)).toEqual([1, 2]);
 });
 
-test("after a batch is given up, later records have another epoch and are no duplicates of it", () => {
+test("after a batch is abandoned, later records get a new epoch and are not treated as duplicates", () => {
   const lane = laneOf(3);
   next(lane, 200);
   expect(lane.restart()).toBe(false);
@@ -91,14 +91,14 @@ test("after a batch is given up, later records have another epoch and are no dup
   expect(readBatchHeader(lane.next(200))).toMatchObject({ producerEpoch: 1, baseSequence: 0 });
 });
 
-test("headers count for the size of a batch", () => {
+test("headers count towards the size of a batch", () => {
   const lane = new PartitionQueue(0, { id: 7n, epoch: 0 });
   const headers = [{ key: "é".repeat(100), value: Buffer.alloc(100) }];
   for (let i = 0; i < 10; i++) lane.add({ record: { key: null, value: null, timestamp: 0, headers } });
   expect(lane.next(1_000).length).toBeLessThanOrEqual(1_000);
 });
 
-test("which lines are in the log, in words", () => {
+test("the summary says which lines are in the log", () => {
   const told = (through: number, acknowledged: readonly number[], unknown: readonly number[]) => {
     const tally = new WrittenLines();
     tally.passed(through);

@@ -1,4 +1,7 @@
-/** A worker that follows the commands in its errors, one after the other, gets its job; and so does one who looks for dead letters. */
+/**
+ * Running the commands that the error messages suggest, in order, lets a worker get its job and a user read dead
+ * letters.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +20,7 @@ import { QUICK, queueOf } from "./stage.js";
 
 const GROUP = "Ada's mailers";
 
-test("missing rights and a missing topic", async () => {
+test("the suggested commands fix missing permissions and a missing topic", async () => {
   const kafka = await cluster({
     topics: { mails: {} },
     users: { admin: "admin-password", ada: "ada-password", bob: "bob-password" },
@@ -51,7 +54,7 @@ test("missing rights and a missing topic", async () => {
   const job = (await next()).value as Job;
   expect([job.topic, job.offset, await job.reject()]).toEqual(["mails", 0, true]);
 
-  // To see what was given up is not enough to dismiss it.
+  // Permission to view dead letters is not enough to dismiss them.
   const world = clientWorld();
   onTestFinished(() => world.halt("done"));
   const connect = (user: string) => {
@@ -70,7 +73,7 @@ test("missing rights and a missing topic", async () => {
   expect((await dismissGivenUp(bob, GROUP)).text).toContain("dismissed 1 record");
 });
 
-test("a group of another type, and dead letters that are not set up", async () => {
+test("the suggested commands fix a group of another type and unconfigured dead letters", async () => {
   const kafka = await cluster({ settings: QUICK });
   const admin = await connected(client(kafka).admin());
   await admin.setOffsets({ groupId: GROUP, topic: "orders", partitions: [{ partition: 0, offset: "0" }] });

@@ -1,4 +1,4 @@
-/** `kontiki/queue` on test clusters that fail, or refuse it. */
+/** `kontiki/queue` on test clusters that fail or reject its requests. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { Authority } from "../../protocol/security/certificates.js";
 import { client, cluster, leaderOf, producerOf } from "../../testing/kit/stage.js";
 import { aborted, jobs, numbers, QUICK, queueOf } from "./stage.js";
 
-test("an answer whose confirmation is lost is not called stored, and the loop goes on", async () => {
+test("an acknowledgement whose response is lost is not reported as stored, and the loop continues", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { next } = (await jobs(kafka, numbers(2))).take({ prefetch: 0 });
   const job = await next();
@@ -18,7 +18,7 @@ test("an answer whose confirmation is lost is not called stored, and the loop go
   expect((await next()).offset).toBe(1);
 });
 
-test("one lock that has run out does not spoil the answers that are sent with it", async () => {
+test("one expired lock does not fail the other acknowledgements in the same request", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, take } = await jobs(kafka, ["early"]);
   const { next } = take({ concurrency: 2 });
@@ -31,7 +31,7 @@ test("one lock that has run out does not spoil the answers that are sent with it
   expect(early.signal.reason).toMatchObject({ code: "lock-lost" });
 });
 
-test("a loop follows a moved leader, a killed one and a frozen one, and tells the job in progress", async () => {
+test("a loop follows a moved, killed or frozen leader, and notifies the job in progress", async () => {
   const kafka = await cluster({ nodes: 3, settings: QUICK });
   const { topic, group, take } = await jobs(kafka, numbers(2), { replicas: 3 });
   const { next } = take({ prefetch: 0 });
@@ -59,7 +59,7 @@ test("a loop follows a moved leader, a killed one and a frozen one, and tells th
   expect(await fourth.done()).toBe(true);
 });
 
-test("markers of transactions are no jobs, and do not hold up the group", async () => {
+test("transaction markers are not delivered as jobs, and do not block the group", async () => {
   const kafka = await cluster({ settings: { ...QUICK, "transaction.state.log.num.partitions": 1 } });
   const { topic, rest } = await jobs(kafka, [], { settings: { "share.isolation.level": "read_committed" } });
   const { producer } = await producerOf(client(kafka), { transactionalId: "t", idempotent: true });
@@ -72,7 +72,7 @@ test("markers of transactions are no jobs, and do not hold up the group", async 
   expect(await rest()).toEqual([]);
 });
 
-test("TLS and a login work, and each mistake with them says what to change", async () => {
+test("TLS and authentication work, and each configuration error says what to change", async () => {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-queue-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const authority = Authority.create();
@@ -95,7 +95,7 @@ test("TLS and a login work, and each mistake with them says what to change", asy
         .take("not valid")
         .next(),
     ).rejects;
-  await failure({ tls, sasl }).toThrow(/not valid/); // the broker has answered a request that needs the login
+  await failure({ tls, sasl }).toThrow(/not valid/); // the broker has answered a request that requires authentication
   await failure({ tls, sasl: { ...sasl, password: "x" } }).toThrow("sasl.username or sasl.password is wrong");
   await failure({ tls, sasl: { mechanism: "oauthbearer", token: () => Promise.resolve("t") } }).toThrow(
     "change sasl.mechanism",

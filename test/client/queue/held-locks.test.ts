@@ -1,4 +1,4 @@
-/** What a broker's response to answers means for their locks. */
+/** How a broker's response to acknowledgements affects the locks. */
 import { expect, test } from "vitest";
 import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { errorCode, type ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -35,7 +35,7 @@ function holding(count: number) {
   return { jobs, respond, held, timers, batchesAt };
 }
 
-test("an answer that leaves after its lock has ended is not confirmed: brokers accept any for a record that is finished", async () => {
+test("an acknowledgement sent after lock expiry is unconfirmed: brokers accept any for a finished record", async () => {
   const { jobs, respond } = holding(2);
   const inTime = jobs[0]?.reject("mine");
   respond(1, "NONE");
@@ -44,7 +44,7 @@ test("an answer that leaves after its lock has ended is not confirmed: brokers a
   expect([await inTime, await late, jobs[1]?.signal.reason]).toMatchObject([true, false, { code: "unconfirmed" }]);
 });
 
-test("offsets that a broker no longer knows cost their locks, not the loop", async () => {
+test("offsets that a broker no longer tracks lose their locks, but do not end the loop", async () => {
   const { jobs, respond } = holding(2);
   const outcomes = Promise.all(jobs.map((job) => job.done()));
   expect(respond(1, "INVALID_REQUEST")).toEqual([]);
@@ -52,7 +52,7 @@ test("offsets that a broker no longer knows cost their locks, not the loop", asy
   expect([await outcomes, jobs[1]?.signal.reason]).toMatchObject([[true, false], { code: "lock-lost" }]);
 });
 
-test("where the broker cannot delay a release, the job waits under its lock until its time or the end of the loop", () => {
+test("if the broker cannot delay a release, the job stays locked until it is due or the loop ends", () => {
   const { jobs, respond, held, timers, batchesAt } = holding(2);
   jobs[0]?.retryLater(50_000);
   jobs[1]?.retryLater(90_000);

@@ -1,4 +1,4 @@
-/** The decisions of the queue that need no cluster. */
+/** Queue logic that needs no cluster. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQueue, type QueueOptions } from "../../../src/queue.js";
@@ -12,7 +12,7 @@ const batch = fc.record({
   kept: fc.uniqueArray(fc.nat(SIZE - 1)).map((deltas) => deltas.sort()),
 });
 
-test("each acquired offset is answered for once, and none that has a record is called a gap", () => {
+test("each acquired offset is acknowledged once, and no offset with a record is reported as a gap", () => {
   const property = fc.property(fc.array(batch, { maxLength: 6 }), fc.uniqueArray(fc.nat(7 * SIZE)), (batches, some) => {
     const bytes = batches.flatMap(({ kind, kept }, i) => {
       const records = kept.map((offsetDelta) => ({ key: null, value: Buffer.of(1), timestamp: 0, offsetDelta }));
@@ -21,7 +21,8 @@ test("each acquired offset is answered for once, and none that has a record is c
         lastOffsetDelta: SIZE - 1,
         control: kind === "marker",
       });
-      if (kind === "damaged") Buffer.from(built.buffer, built.byteOffset).writeInt32BE(0, 23); // its last offset
+      // overwrites lastOffsetDelta
+      if (kind === "damaged") Buffer.from(built.buffer, built.byteOffset).writeInt32BE(0, 23);
       return kind === "compacted away" ? [] : [built];
     });
     const offsets = some.sort((a, b) => a - b);
@@ -53,7 +54,7 @@ test.each([
   ["once half is used", { free: 0, waiting: 11, ahead: 20 }, 0],
 ])("%s", (_, load, wanted) => expect(demandOf(load).wanted).toBe(wanted));
 
-test("fetching ahead grows with quick jobs up to its limit, and ends with one slow job", () => {
+test("prefetching grows with fast jobs up to its limit, and stops after one slow job", () => {
   const pace = new ProcessingRate();
   const after = (jobs: number, tookMs: number) => {
     for (let i = 0; i < jobs; i++) pace.add(tookMs);
@@ -69,6 +70,6 @@ test.each([
   [{ from: "beginning" }, '"earliest" or "latest"'],
   [{ tls: { ca: "ca.pem" } }, "pass the content of the file"],
   [{ sasl: { mechanism: "plain", username: "a" } }, "sasl.password are required"],
-])("the options %j are refused", (wrong, advice) =>
+])("the options %j are rejected", (wrong, advice) =>
   expect(() => openQueue({ brokers: "127.0.0.1:1", group: "g", ...wrong } as QueueOptions)).toThrow(advice),
 );

@@ -1,4 +1,7 @@
-/** `kontiki/queue` on a healthy cluster. With KONTIKI_QUEUE_KAFKA=host:port on that one: Apache Kafka with group.share.min.record.lock.duration.ms=1000. */
+/**
+ * `kontiki/queue` on a healthy cluster. Set KONTIKI_QUEUE_KAFKA=host:port to run against Apache Kafka, configured with
+ * group.share.min.record.lock.duration.ms=1000.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { HeldLocks } from "../../../src/client/queue/held-locks.js";
@@ -20,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("a job that is done or rejected never comes again, and one that is retried does", async () => {
+test("a completed or rejected job is never redelivered, but a retried job is", async () => {
   const { topic, take, rest } = await jobs(cluster, ['{"to":"a"}', "bad", "again"]);
   const { loop, next } = take();
   const first = await next();
@@ -31,10 +34,10 @@ test("a job that is done or rejected never comes again, and one that is retried 
   expect(await (await next()).retry()).toBe(true);
   await loop.return?.();
   expect(first.signal.aborted).toBe(false);
-  expect((await rest()).join()).toMatch(/^again\/[23]$/); // it may have been fetched ahead once more
+  expect((await rest()).join()).toMatch(/^again\/[23]$/); // prefetching may have added one delivery
 });
 
-test("records of every codec arrive, and answers that nobody awaits are sent before the loop ends", async () => {
+test("records of every codec arrive, and unawaited acknowledgements are sent before the loop ends", async () => {
   const { topic, worker, rest } = await jobs(cluster, []);
   await initCodecs();
   for (const codec of CODECS) await put(cluster, topic, numbers(200), { codec });
@@ -47,7 +50,7 @@ test("records of every codec arrive, and answers that nobody awaits are sent bef
   expect(await rest()).toEqual([]);
 });
 
-test("locks are renewed, of the job in progress and of those fetched ahead", async () => {
+test("locks are renewed for the job in progress and for prefetched jobs", async () => {
   const { take, rest } = await jobs(cluster, numbers(40), { settings: SHORT_LOCK });
   const { next, loop } = take();
   for (let i = 0; i < 30; i++) void (await next()).done();
@@ -69,7 +72,7 @@ test("a slow worker holds one job, and leaves the others to the group", async ()
   expect(await held.done()).toBe(true);
 });
 
-test("a quick worker that meets a slow job gives back what it has fetched ahead", async () => {
+test("a fast worker that hits a slow job releases its prefetched jobs", async () => {
   const { take } = await jobs(cluster, numbers(40));
   const quick = take();
   for (let i = 0; i < 30; i++) void (await quick.next()).done();
@@ -84,7 +87,7 @@ test("a quick worker that meets a slow job gives back what it has fetched ahead"
   expect([offsets.sort(), await slow.done()]).toEqual([[31, 32, 33, 34, 35, 36, 37, 38, 39], true]);
 });
 
-test("where locks may not be renewed the signal says that one is lost, and other answers still count", async () => {
+test("without lock renewal, the signal reports a lost lock, and other acknowledgements still apply", async () => {
   const settings = { "share.record.lock.duration.ms": "6000", "share.renew.acknowledge.enable": "false" };
   const responses = vi.spyOn(HeldLocks.prototype, "acknowledged");
   onTestFinished(() => responses.mockRestore());
@@ -100,7 +103,7 @@ test("where locks may not be renewed the signal says that one is lost, and other
   expect([await late.done(), await again.done()]).toEqual([false, true]);
 });
 
-test.each(["break", "throw", "close", "forget"])("%s gives the job back at once", async (how) => {
+test.each(["break", "throw", "close", "forget"])("%s releases the job immediately", async (how) => {
   const { topic, worker, rest } = await jobs(cluster, ["a"]);
   const queue = worker();
   let signal: AbortSignal | undefined;
@@ -118,7 +121,7 @@ test.each(["break", "throw", "close", "forget"])("%s gives the job back at once"
   expect(await rest()).toEqual(["a/2"]);
 });
 
-test("work runs so many jobs at once, retries one that throws, and ends them all after its signal", async () => {
+test("work respects its concurrency, retries a job that throws, and drains its jobs after an abort", async () => {
   const { topic, worker, rest } = await jobs(cluster, numbers(12));
   const [queue, stop] = [worker(), new AbortController()];
   let [running, most, begun] = [0, 0, 0];
@@ -136,7 +139,7 @@ test("work runs so many jobs at once, retries one that throws, and ends them all
   expect(await rest()).toEqual([]);
 });
 
-test("a job that hangs is given back after its time", async () => {
+test("a job that hangs is released after its timeout", async () => {
   const { topic, worker } = await jobs(cluster, ["a"]);
   const queue = worker();
   const loop = queue.take(topic, { jobTimeoutMs: 50 });
@@ -148,7 +151,7 @@ test("a job that hangs is given back after its time", async () => {
   expect([await job.done(), (await next()).deliveryCount]).toEqual([false, 2]);
 });
 
-test("without `from` a new group skips what is there", async () => {
+test("without the from option, a new group skips existing records", async () => {
   const { topic, worker } = await jobs(cluster, ["old"]);
   let first: string | null = null;
   void worker({ from: undefined }).work(topic, (job) => (first ??= job.text()));

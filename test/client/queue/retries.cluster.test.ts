@@ -1,4 +1,4 @@
-/** Failed jobs wait before they come again, and a worker that stops leaves its partitions to others. */
+/** Failed jobs are redelivered after a delay, and a worker that stops leaves its partitions to other workers. */
 import { expect, test } from "vitest";
 import { describeGroup } from "../../../src/tools/groups/list-and-describe.js";
 import { type Job, openQueue, type TakeOptions } from "../../../src/queue.js";
@@ -14,14 +14,14 @@ const HOUR = 3_600_000;
 const partitionsOf = async (kafka: TestCluster, group: string) =>
   ((await withClient(kafka, (one) => describeGroup(one, group))).data as { partitions: object[] }).partitions;
 
-test("by default the waits grow, and outlast a minute within five deliveries even without any one of them", () => {
+test("default retry delays grow, and exceed a minute over five deliveries even if one delay is skipped", () => {
   const waits = [1, 2, 3, 4].map((delivery) => retryDelayMs(loopSettings("t", {}), delivery));
   const total = waits.reduce((sum, one) => sum + one);
   expect(waits.filter((one, i) => one <= (waits[i - 1] ?? 0) || total - one <= 60_000)).toEqual([]);
   expect([1, 2, 3].map((one) => retryDelayMs(loopSettings("t", { retryDelayMs: [0, 7] }), one))).toEqual([0, 7, 7]);
 });
 
-test.each([[-1], [[]], [["5s"]], [HOUR + 1], [Infinity]])("retryDelayMs %j is refused", (retryDelayMs) => {
+test.each([[-1], [[]], [["5s"]], [HOUR + 1], [Infinity]])("retryDelayMs %j is rejected", (retryDelayMs) => {
   const queue = openQueue({ brokers: "127.0.0.1:1", group: "g" });
   expect(() => queue.take("t", { retryDelayMs } as TakeOptions)).toThrow("retryDelayMs");
 });
@@ -36,7 +36,7 @@ test("with all defaults no job is lost to a minute's outage", async () => {
     done.add(offset);
   };
   void worker().work(topic, handle);
-  // The first wait ends in real time, although the clock stands still.
+  // The first delay ends in real time, although the clock is frozen.
   const allWait = async (least: number) => {
     await expect.poll(() => [...deliveries.values()].filter((one) => one >= least).length, SOON).toBe(20);
     await expect.poll(() => partitionsOf(kafka, group), SOON).toMatchObject([{ waiting: 20 }]);
@@ -48,7 +48,7 @@ test("with all defaults no job is lost to a minute's outage", async () => {
   await expect.poll(() => done.size, SOON).toBe(20);
 });
 
-test("a job that waits holds up no others, however many, and outlasts its worker", async () => {
+test("delayed jobs do not block other jobs, however many there are, and outlast their worker", async () => {
   const kafka = await cluster({ settings: QUICK });
   const settings = { "share.partition.max.record.locks": "100" };
   const { topic, worker, rest } = await jobs(kafka, ["bad"], { settings });
@@ -66,7 +66,7 @@ test("a job that waits holds up no others, however many, and outlasts its worker
   expect(await rest()).toEqual(["bad/2"]);
 });
 
-test("a job that has timed out waits too, and the last delivery is given up without a wait", async () => {
+test("a timed-out job is delayed too, and its last delivery is discarded without a delay", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, group, take } = await jobs(kafka, ["a"], { settings: { "share.delivery.count.limit": "2" } });
   const { next, loop } = take({ jobTimeoutMs: 50, retryDelayMs: HOUR });
@@ -84,7 +84,7 @@ test("a job that has timed out waits too, and the last delivery is given up with
   expect(await partitionsOf(kafka, group)).toMatchObject([{ startOffset: 2, lag: 0 }]);
 });
 
-test("a worker that stops gives up its partitions at once, and keeps its lock", async () => {
+test("a worker that stops releases its partitions immediately, and keeps its lock", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, group, worker } = await jobs(kafka, ["long"], { partitions: 2 });
   const stop = new AbortController();

@@ -29,7 +29,7 @@ test("a lost response and a killed leader leave each job once, in order, at the 
   expect([...first, ...(await second), ...(await third)].map(({ offset }) => String(offset))).toEqual(values);
 });
 
-test("an error says whether the job may be written, and later jobs go on", async () => {
+test("an error says whether the job may have been written, and later jobs are still sent", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic } = await jobs(kafka, []);
   const queue = queueOf(kafka, "g", { sendTimeoutMs: 1 });
@@ -48,7 +48,7 @@ test("an error says whether the job may be written, and later jobs go on", async
     .toEqual(['k {"a":1}', "null doubt", "null next"]);
 });
 
-test("an error after the append doubles no job, and a leader that has forgotten the sender gets a new epoch", async () => {
+test("an error after the append duplicates no job, and lost producer state leads to a new epoch", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic } = await jobs(kafka, []);
   const queue = queueOf(kafka, "g");
@@ -65,7 +65,7 @@ test("an error after the append doubles no job, and a leader that has forgotten 
   expect(queue.warnings.map(({ code }) => code)).toEqual(["unconfirmed", "unconfirmed"]);
 });
 
-test("a sender follows a topic that is made anew, and a worker without from warns of skipped jobs", async () => {
+test("a sender follows a recreated topic, and a worker without the from option warns of skipped jobs", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, take, worker } = await jobs(kafka, ["old"]);
   const early = take();

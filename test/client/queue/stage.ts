@@ -1,4 +1,4 @@
-/** A topic with jobs and a group for them, both with names of their own. */
+/** Creates a topic with jobs and a group that consumes them, both with unique names. */
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished } from "vitest";
 import { TopicLeaders } from "../../../src/client/cluster/topic-leaders.js";
@@ -15,7 +15,10 @@ interface Cluster {
   readonly bootstrapServers: string;
 }
 
-/** Brokers refuse short locks, assign once a second, and create 50 partitions of each internal topic. */
+/**
+ * Overrides slow defaults: brokers otherwise reject short locks, assign once per second, and create 50 partitions for
+ * each internal topic.
+ */
 export const QUICK = {
   "group.share.min.record.lock.duration.ms": "1000",
   "group.share.assignment.interval.ms": "0",
@@ -26,7 +29,7 @@ export const SHORT_LOCK = { "share.record.lock.duration.ms": "1000" };
 
 export const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-/** One batch. */
+/** Produces the values as one batch. */
 export function put(
   cluster: Cluster,
   topic: string,
@@ -76,7 +79,10 @@ export async function jobs(
     const loop = worker().take(topic, options);
     return { loop, next: async () => (await loop.next()).value as Job };
   };
-  /** Does all jobs up to a new last one. @returns those before it, as `value/deliveryCount` */
+  /**
+   * Appends a sentinel job and completes all jobs up to it.
+   * @returns the jobs before the sentinel, as `value/deliveryCount`
+   */
   const rest = async () => {
     await put(cluster, topic, ["end"]);
     const seen: string[] = [];

@@ -1,4 +1,4 @@
-/** Pictures show what is known, say it in words too, and make nothing up. */
+/** Diagrams show only known facts, and also describe them in text. */
 import { describe, expect, test } from "vitest";
 import { electionsIn, withLatestView } from "../../../src/console/drawings/role-history.js";
 import { raftLogs } from "../../../src/console/drawings/raft-logs.js";
@@ -64,7 +64,7 @@ describe("roles and votes", () => {
     );
   });
 
-  test("no entries flow over a link that is cut", () => {
+  test("no entries flow over a partitioned link", () => {
     const led = quorum({ role: "leader", leader: 1 }, { leader: 1 }, { leader: 1 });
     const flows = (moment: RaftMoment) => withClass(raftNodes(moment).svg, "entries").length;
     expect(flows(led) - flows({ ...led, cuts: [[1, 3]] })).toBe(1);
@@ -79,13 +79,14 @@ describe("roles and votes", () => {
 
 test("a log shows its terms, what is not committed, and where it is unknown", () => {
   const { svg, says } = raftLogs(quorum({ last: 4, terms: [1, 2, 2] }, "silent"), 400);
-  expect(withClass(svg, "entry").flatMap(wordsOf)).toEqual(["··", "1", "2", "2", "··"]); // the last in the legend
+  // the last item belongs to the legend
+  expect(withClass(svg, "entry").flatMap(wordsOf)).toEqual(["··", "1", "2", "2", "··"]);
   expect(withClass(svg, "entry", "open").flatMap(wordsOf)).toEqual(["2"]);
   expect(wordsOf(svg)).toContain("its log is unknown");
   expect(says).toContain("ends at 4 (term 2) on node 1. It is known to be committed up to 3");
 });
 
-test("of a ZooKeeper that only a client sees, no leader is drawn", () => {
+test("no leader is drawn for a ZooKeeper ensemble that is visible only through a client connection", () => {
   const servers = [{ name: "zk:2181", absence: null, mode: null, zxid: { epoch: 3, counter: 26 } }];
   const brokers = [{ id: 1, absence: "silent", state: null, isFenced: false } as const];
   const { svg, says } = zookeeperNodes({
@@ -99,7 +100,7 @@ test("of a ZooKeeper that only a client sees, no leader is drawn", () => {
   expect(says).toContain("/controller still names broker 1");
 });
 
-test("an entry that is replaced is told as dropped, also where the log grows", () => {
+test("a replaced entry is described as dropped, even if the log grows", () => {
   const captions = captionsOf(
     quorum({ last: 4, terms: [1, 1, 2, 2] }),
     quorum({ term: 3, last: 5, terms: [1, 1, 2, 3, 3] }),
@@ -128,7 +129,7 @@ describe("over time", () => {
       ? { atMs, moment: quorum(spans), lanes: [], notes: [] }
       : { atMs, moment: quorum({}), lanes: [{ id: 1, spans }], notes: [] };
 
-  test("between its last answer and the first look without one, a node's role is unknown", () => {
+  test("a node's role is unknown between its last response and the first unanswered poll", () => {
     const looks = [
       look(1_000, [span(5, "leader", 1)]),
       look(2_000, "down"),
@@ -152,17 +153,17 @@ describe("over time", () => {
     },
   ];
 
-  test("an election begins with the change that has led to it", () => {
+  test("an election starts at the change that caused it", () => {
     expect(electionsIn(lanes).slice(1)).toEqual([{ fromMs: 5_000, untilMs: 5_024 }]);
   });
 
-  test("the time line names the leaders, and marks a candidacy that is too short to see", () => {
+  test("the timeline names the leaders, and marks a candidacy that is too short to see", () => {
     const { svg, says } = timeLine(
       { kind: "raft", lanes, fromMs: 1_000, untilMs: 10_000, zeroMs: 0, violationMs: 9_500 },
       600,
     );
     expect(says).toBe("Roles over 9 s. Leaders: node 1 in term 1; node 2 in term 2, from 5.02 s.");
-    expect(withClass(svg, "brief")).toHaveLength(2); // one in the legend
+    expect(withClass(svg, "brief")).toHaveLength(2); // one of the two belongs to the legend
     expect(wordsOf(svg)).toContain("violation");
   });
 });

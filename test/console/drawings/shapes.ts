@@ -1,4 +1,4 @@
-/** Reads drawn pictures. */
+/** Helpers that inspect rendered diagrams. */
 import type { Shape } from "../../../src/console/drawings/svg.js";
 
 export function allOf(shape: Shape): readonly Shape[] {
@@ -13,7 +13,10 @@ export const wordsOf = (shape: Shape): readonly string[] =>
     tag === "text" ? children.filter((one) => typeof one === "string") : [],
   );
 
-/** Numbers that are none, holes in texts, and styles, which the console's policy would refuse. */
+/**
+ * Finds invalid numbers, missing values in text, and inline styles, which the console's content security policy would
+ * block.
+ */
 export function flawsOf(shape: Shape): readonly string[] {
   return allOf(shape).flatMap(({ tag, attributes, children }) => {
     const own = [...Object.values(attributes), ...children.filter((one) => typeof one === "string")].join(" ");

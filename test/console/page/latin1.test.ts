@@ -1,4 +1,4 @@
-/** Which bytes the page reads as text in Latin-1. */
+/** Which bytes the page treats as Latin-1 text. */
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -46,7 +46,7 @@ function long(n: number): number[] {
   }
 }
 
-test("Avro, gzip and random bytes are not taken for Latin-1", () => {
+test("Avro, gzip and random bytes are not mistaken for Latin-1", () => {
   const words = fc.lorem({ maxCount: 8 });
   const string = words.map((text) => [...long(text.length), ...Buffer.from(text)]);
   const id = fc.noBias(fc.integer({ min: 0, max: 1e7 })).map(long);
@@ -63,13 +63,13 @@ test("Avro, gzip and random bytes are not taken for Latin-1", () => {
   );
 });
 
-test("a random long is hardly ever a word", () => {
+test("a random 8-byte integer is rarely shown as text", () => {
   const longs = fc.sample(fc.noBias(fc.uint8Array({ minLength: 8, maxLength: 8 })), { seed: 1, numRuns: 20_000 });
   const words = longs.map(shown).filter((one) => typeof one.data !== "string" && textOf(one) !== null);
   expect(words.length).toBeLessThanOrEqual(4);
 });
 
-test("any bytes can be seen as text", () =>
+test("any bytes can be displayed as text", () =>
   expect(anyTextOf(Buffer.concat([Buffer.from("\0Köln 🙂"), Buffer.from(" Öl", "latin1")]))).toBe("\0Köln 🙂 Öl"));
 
 test("Latin-1 and FIX are produced again from their bytes, not from the text that is shown", () => {

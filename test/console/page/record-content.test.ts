@@ -1,4 +1,4 @@
-/** How the page reads the bytes of a record. */
+/** How the page interprets the bytes of a record. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/byte-format-detection.js";
@@ -10,7 +10,7 @@ const laidOut = (text: string) =>
     ?.map((token) => token.text)
     .join("") ?? null;
 
-test("JSON is laid out as JSON.stringify does", () => {
+test("JSON is formatted like JSON.stringify output", () => {
   const values = fc.array(fc.jsonValue({ maxDepth: 4 }));
   fc.assert(
     fc.property(values, (value) => void expect(laidOut(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2))),
@@ -18,20 +18,20 @@ test("JSON is laid out as JSON.stringify does", () => {
   );
 });
 
-test("numbers, escapes, the order of keys and their duplicates stay", () => {
+test("numbers, escapes, key order and duplicate keys are preserved", () => {
   expect(laidOut('{"b":12345678901234567890,"1":1.0E+2,"b":"\\u00e9\\" ,"}')).toBe(
     '{\n  "b": 12345678901234567890,\n  "1": 1.0E+2,\n  "b": "\\u00e9\\" ,"\n}',
   );
 });
 
-test("deep nesting stays on one line, and what is no JSON or has too many parts is left alone", () => {
+test("deep nesting stays on one line, and invalid JSON or JSON with too many parts is left unchanged", () => {
   const deep = (depth: number) => `${"[".repeat(depth)}1${"]".repeat(depth)}`;
   expect(laidOut(deep(10_000))?.split("\n")).toHaveLength(33);
   expect(laidOut(deep(10_000))?.replace(/\s/g, "")).toBe(deep(10_000));
   for (const text of [deep(500_000), '{"a":1', "{a:1}", "12", ""]) expect(laidOut(text)).toBeNull();
 });
 
-test("large JSON is laid out in blocks of whole lines", () => {
+test("large JSON is formatted in blocks of whole lines", () => {
   const value = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `item\u2028${id}`, sold: true }));
   const blocks = blocksOf(layOutJson(JSON.stringify(value)) ?? []);
   expect(blocks).toHaveLength(501);
@@ -57,13 +57,13 @@ test("a list shows an id as its number, and a hash or a flag in hex", () => {
   expect(likely.map((one) => likelyNumberOf(one)?.digits)).toEqual(["9007199254740993", "-1", undefined, undefined]);
 });
 
-test("small numbers in binary are no text, though they are valid UTF-8", () => {
+test("small binary numbers are not treated as text, although they are valid UTF-8", () => {
   for (const data of ["\0\0\0*", "\x08\x01", "\x08\x01\x12\x03abc", { base64: "/w==" }])
     expect(textOf({ data })).toBeNull();
   for (const data of ["a\tb\r\n", "\x1b[31mthe disk is full\x1b[0m", "\u202eabc"]) expect(textOf({ data })).toBe(data);
 });
 
-test("the prefix of a schema registry is named, and a number of eight bytes is none", () => {
+test("a schema registry prefix is recognized, and an 8-byte number is not mistaken for it", () => {
   expect(schemaOf(Buffer.from('\0\0\0\0\x07{"a":1}'))).toEqual({ id: 7, text: '{"a":1}' });
   expect(schemaOf(Buffer.from("\0\0\0\x01\0\x02a"))).toEqual({ id: 256, text: null });
   expect(schemaOf(Buffer.from("0000019b7c3a1f00", "hex"))).toBeNull();

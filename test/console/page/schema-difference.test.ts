@@ -1,4 +1,4 @@
-/** A schema's readable print, and the difference between two. */
+/** Pretty-printing of a schema, and the diff between two schemas. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/line-diff.js";
@@ -18,7 +18,7 @@ function commonLength(a: readonly string[], b: readonly string[]): number {
   return row.at(-1) ?? 0;
 }
 
-test("a new field is one new line, with all digits of its default, and far lines are left out", () => {
+test("a new field adds one line, with all digits of its default, and distant lines are omitted", () => {
   const id = '{"name":"id","type":["null","long"]}';
   const added = '{"name":"n","type":"long","default":9007199254740993}';
   const { lines } = differenceOf(prettyLines(order(id)), prettyLines(order(id, added)));
@@ -33,13 +33,13 @@ test("a new field is one new line, with all digits of its default, and far lines
   ]);
 });
 
-test("the readable print changes only white space, and leaves other text as it is", () => {
+test("pretty-printing changes only whitespace, and leaves other text unchanged", () => {
   const isSame = (text: string) => void expect(JSON.parse(prettyLines(text).join("\n"))).toEqual(JSON.parse(text));
   fc.assert(fc.property(fc.json(), isSame), { seed: 1, numRuns: 300 });
   expect(prettyLines('syntax = "proto3";\r\n\r\nmessage A {}\n')).toEqual(['syntax = "proto3";', "", "message A {}"]);
 });
 
-test("a difference has both texts, and no more changes than needed", () => {
+test("a diff contains both texts, and no more changes than needed", () => {
   const text = fc.array(fc.constantFrom("a", "b", "c", "d"), { maxLength: 30, size: "max" });
   const holds = (before: readonly string[], after: readonly string[]) => {
     const { lines } = differenceOf(before, after);
@@ -50,7 +50,7 @@ test("a difference has both texts, and no more changes than needed", () => {
   fc.assert(fc.property(text, text, holds), { seed: 1, numRuns: 1_000 });
 });
 
-test("huge texts are compared exactly where little differs, and roughly where much does", () => {
+test("huge texts are diffed exactly if they differ little, and approximately if they differ a lot", () => {
   const before = Array.from({ length: 50_000 }, (_, i) => `line ${i}`);
   const changedEvery = (n: number) =>
     differenceOf(

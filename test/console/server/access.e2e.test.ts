@@ -1,4 +1,7 @@
-/** The console's changes of users, ACLs, quotas and brokers' settings, over HTTP, and the commands that they show. */
+/**
+ * Changes to users, ACLs, quotas and broker settings through the console's HTTP API, and the equivalent commands that
+ * it shows.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -59,7 +62,7 @@ const user = (name: string, password = SECRET) => ({ name, user: "new", password
 const rule = { principal: NAME, type: "topic", name: "orders.", pattern: "prefixed" };
 const entity = { user: NAME, "client-id": null };
 const setting = { broker: "1", name: "log.segment.bytes" };
-/** Together they leave the cluster as it was. */
+/** Applying all steps leaves the cluster unchanged. */
 const STEPS = [
   ["set-password", user(NAME)],
   ["add-acls", { ...rule, role: "consumer", group: "a b" }],
@@ -105,11 +108,11 @@ test.each([
   ["remove-acls", { ...rule, name: "", operations: "read" }, "name: must be"],
   ["set-quotas", { entity, fetch: "fast" }, "fetch: must be a size"],
   ["set-quotas", { entity: {}, fetch: "1" }, "entity: must have"],
-])("%s refuses a wrong form, and says why", async (name, form, words) => {
+])("%s rejects an invalid form with a reason", async (name, form, words) => {
   expect(await admin.post(`/api/preview-${name}`, form)).toMatchObject(refused(400, words));
 });
 
-test("a change whose subject has changed since its preview is not made", async () => {
+test("a change is not applied if its target has changed since the preview", async () => {
   const form = { entity: { ip: "10.0.0.5" }, connections: "5" };
   const { plan } = await preview("set-quotas", form);
   await change("set-quotas", { ...form, connections: "9" });
@@ -128,7 +131,7 @@ async function otherConsole(options: TestConsoleOptions): Promise<string> {
   return other.url;
 }
 
-test("a user without rights sees no list and changes nothing; one who may change is warned of a lock-out", async () => {
+test("a user without permissions can list and change nothing, and an authorized user gets lockout warnings", async () => {
   await change("set-password", user("ann", "ann-secret"));
   const ann = new Browser(server.url);
   await expect.poll(async () => (await admin.get("/api/users?search=ann")).json).toMatchObject({ list: { total: 1 } });
@@ -144,7 +147,7 @@ test("a user without rights sees no list and changes nothing; one who may change
   expect(await preview("add-acls", { ...right, principal: "*", permission: "deny" })).toMatchObject({ notes: [] });
 });
 
-test("the switch ends these changes, and so does a proxy in front of a console without logins", async () => {
+test("these changes are rejected if changes are disabled, or behind a proxy without authentication", async () => {
   const off = new Browser(await otherConsole({ logins: ["PLAIN"], changes: false }));
   expect((await off.logIn("admin")).json).toMatchObject({ allowsAdministration: false });
   await expectAllRefused(off, "changes are disabled");

@@ -1,4 +1,4 @@
-/** What a browser does for the console's page, with any headers that a test wants: one cookie, JSON, TLS. */
+/** Simulates a browser for the console's page: one cookie, JSON, TLS, and any headers that a test needs. */
 import * as http from "node:http";
 import * as https from "node:https";
 import type { TLSSocket } from "node:tls";
@@ -8,7 +8,7 @@ export interface Received {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly bytes: Buffer;
-  /** Undefined unless it is uncompressed JSON. */
+  /** Undefined unless the body is uncompressed JSON. */
   readonly json: unknown;
   /** Common name of the server's certificate. */
   readonly certificate: unknown;
@@ -57,7 +57,7 @@ export class Browser {
   }
 }
 
-/** For `toMatchObject`. */
+/** An expected error response, for `toMatchObject`. */
 export function refused(status: number, words: string): object {
   return { status, json: { error: expect.stringContaining(words) as string } };
 }

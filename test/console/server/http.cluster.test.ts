@@ -1,4 +1,7 @@
-/** The console over real HTTP, beside a cluster without logins: files, guards, limits, and the connections of calls. */
+/**
+ * The console over real HTTP, against a cluster without authentication: static files, request checks, limits, and the
+ * broker connections of API calls.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -67,7 +70,7 @@ async function open(options: TestConsoleOptions = {}, bootstrap = cluster.bootst
 const untilHeld = (count: number) => expect.poll(() => held.length, { timeout: 20_000, interval: 5 }).toBe(count);
 
 describe("the page's files", () => {
-  test("are compressed as the browser wishes, and sent again only when they have changed", async () => {
+  test("are compressed as the browser requests, and resent only when they have changed", async () => {
     const { browser } = await open();
     const inForm = (encoding: string) => browser.get("/page.js", { "accept-encoding": encoding });
     expect(String(brotliDecompressSync((await inForm("gzip, br")).bytes))).toBe(SCRIPT);
@@ -80,13 +83,13 @@ describe("the page's files", () => {
     expect(String((await again()).bytes)).toBe("new");
   });
 
-  test("are those of their folder and no others", async () => {
+  test("are served only from their own directory", async () => {
     const { browser } = await open();
     for (const path of ["/../outside.js", "/..%2foutside.js", "/..\\outside.js", `/${folder}/outside.js`, "/none.js"])
       expect((await browser.get(path)).status, path).toBe(404);
   });
 
-  test("come with the policy, like every other response", async () => {
+  test("carry the content security policy, like every other response", async () => {
     const { browser } = await open();
     for (const path of ["/", "/none", "/api/session", "/api/none"]) {
       const { headers } = await browser.get(path);
@@ -99,7 +102,7 @@ describe("the page's files", () => {
     }
   });
 
-  test("are found below the prefix of a proxy, whether it passes that on or not", async () => {
+  test("are served under a proxy's path prefix, whether or not the proxy strips it", async () => {
     const { browser } = await open({ urls: [new URL("http://tools.example.com/kafka/")] });
     for (const path of ["/kafka/", "/", "/kafka/page.js", "/kafka/api/session", "/api/session"])
       expect((await browser.get(path, { host: "tools.example.com" })).status, path).toBe(200);
@@ -108,7 +111,7 @@ describe("the page's files", () => {
 });
 
 describe("pages of other sites", () => {
-  test("get nothing by a name of theirs that leads here", async () => {
+  test("are rejected if they use their own host name that resolves to the console", async () => {
     const { browser } = await open({ names: ["kafka-1.example.com"] });
     const statusAt = async (host: string) => (await browser.get("/api/echo", { host })).status;
     for (const host of ["localhost:1", "a.localhost", "[::1]:2", "10.1.2.3", "Kafka-1.example.com:8080"])
@@ -118,7 +121,7 @@ describe("pages of other sites", () => {
     expect(String((await browser.get("/", { host: "other.example" })).bytes)).toContain("kontiki.console.url");
   });
 
-  test("can link to the page, but neither read nor change", async () => {
+  test("can link to the page, but cannot read or change anything", async () => {
     const { browser, served } = await open();
     expect((await browser.get("/", { "sec-fetch-site": "cross-site" })).status).toBe(200);
     for (const headers of [
@@ -140,7 +143,7 @@ describe("pages of other sites", () => {
   });
 });
 
-test("with changes switched off, the server refuses them, and still searches", async () => {
+test("with changes disabled, the server rejects changes but still serves searches", async () => {
   const { browser } = await open({ changes: false });
   expect((await browser.get("/api/session")).json).toMatchObject({ allowsChanges: false, needsLogin: false });
   expect(await browser.post("/api/change", {})).toMatchObject(refused(403, "changes are disabled"));
@@ -165,14 +168,15 @@ test("each kind of error has its status, and a bug is logged but not shown", asy
 test("bodies and responses have limits, and large responses are compressed", async () => {
   const { browser } = await open();
   const ofSize = (bytes: number) => browser.post("/api/search", { a: "x".repeat(bytes - '{"a":""}'.length) });
-  for (let i = 0; i < 20; i++) expect((await ofSize(BODY_MAX_BYTES)).status).toBe(200); // more than it holds at once
+  // in total, more than the server buffers at one time
+  for (let i = 0; i < 20; i++) expect((await ofSize(BODY_MAX_BYTES)).status).toBe(200);
   expect(await ofSize(BODY_MAX_BYTES + 1)).toMatchObject(refused(413, "1 MiB"));
   expect(await browser.get(`/api/echo?length=${32 << 20}`)).toMatchObject(refused(422, "32 MiB"));
   const { bytes } = await browser.get("/api/echo?length=5000", { "accept-encoding": "gzip" });
   expect(gunzipSync(bytes)).toHaveLength(5011);
 });
 
-test("silent connections give way to a browser", async () => {
+test("connections that send nothing are closed to admit a browser", async () => {
   const { browser, served } = await open();
   const sockets: Socket[] = [];
   onTestFinished(() => sockets.forEach((one) => one.destroy()));
@@ -182,7 +186,7 @@ test("silent connections give way to a browser", async () => {
   await expect.poll(() => sockets.filter((one) => one.destroyed).length, { timeout: 10_000 }).toBe(11);
 });
 
-test("large responses that nobody reads do not pile up in the node's memory", async () => {
+test("unread large responses do not accumulate in the node's memory", async () => {
   const { browser, served } = await open();
   const path = `/api/echo?length=${30 << 20}`;
   const sockets: Socket[] = [];
@@ -210,10 +214,10 @@ test("a connection has one request at a time", async () => {
 });
 
 describe("calls", () => {
-  /** The server has read what was sent before. */
+  /** Waits until the server has read all earlier requests. */
   const settle = (browser: Browser) => browser.get("/api/echo");
 
-  test("that are identical and overlap run once, until their last browser has gone", async () => {
+  test("that are identical and overlap run once, until their last browser disconnects", async () => {
     const { browser } = await open();
     const [first, second] = [new AbortController(), new AbortController()];
     for (const { signal } of [first, second]) browser.get("/api/hold?a", {}, signal).catch(() => undefined);
@@ -232,7 +236,7 @@ describe("calls", () => {
     expect(await Promise.all(others)).toMatchObject([{ json: { done: true } }, { json: { done: true } }]);
   });
 
-  test("after a change do not join one from before it", async () => {
+  test("made after a change do not share the result of a call from before it", async () => {
     const { browser } = await open();
     const before = browser.get("/api/hold");
     await untilHeld(1);
@@ -248,7 +252,7 @@ describe("calls", () => {
     expect(await browser.post("/api/unanswered", {})).toMatchObject(refused(503, "check whether the change was made"));
   });
 
-  test("have a connection each, and a limit", async () => {
+  test("each use their own connection, and are limited in number", async () => {
     const { browser } = await open();
     const all = Array.from({ length: CALLS_MAX.all }, (_, i) => browser.get(`/api/hold?${i}`));
     await untilHeld(CALLS_MAX.all);
@@ -259,7 +263,7 @@ describe("calls", () => {
     expect((await browser.get("/api/echo")).status).toBe(200);
   });
 
-  test("use the connections of earlier ones, for 30 s", async () => {
+  test("reuse the connections of earlier calls for 30 s", async () => {
     const { browser, served } = await open();
     const ports = async () => (await browser.get("/api/ports")).json as number[];
     const first = await ports();
@@ -269,7 +273,7 @@ describe("calls", () => {
     expect(await ports()).not.toEqual(first);
   });
 
-  test("go on at another broker when theirs has gone, and say so when there is none", async () => {
+  test("fail over to another broker, and report an error if no broker is available", async () => {
     const other = await startCluster();
     onTestFinished(() => other.close());
     const [both, one] = [await open({}, [...other.bootstrap, ...cluster.bootstrap]), await open({}, other.bootstrap)];
@@ -281,7 +285,7 @@ describe("calls", () => {
   });
 });
 
-test("without a cluster it serves what it was given", async () => {
+test("without a cluster, the console serves its fixed data", async () => {
   const { browser } = await open({ fixed: { recording: { seed: 7 } } }, []);
   expect((await browser.get("/api/session")).json).toMatchObject({ hasCluster: false, needsLogin: false });
   expect((await browser.get("/api/recording")).json).toEqual({ seed: 7 });

@@ -1,4 +1,4 @@
-/** Logins and sessions, at a cluster with SASL and ACLs. */
+/** Console authentication and sessions, against a cluster with SASL and ACLs. */
 import { alterUserScramCredentials } from "../../../src/client/admin/users.js";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -75,7 +75,7 @@ async function open(options: TestConsoleOptions = {}) {
 
 const statusOf = async (browser: Browser) => (await browser.get("/api/names")).status;
 
-test("each login sees what the cluster shows that user, and no login nothing", async () => {
+test("each user sees what the cluster permits, and an unauthenticated browser sees nothing", async () => {
   const { served, browser } = await open();
   expect(await browser.get("/api/names")).toMatchObject(refused(401, "log in"));
   expect((await browser.get("/api/session")).json).toMatchObject({ needsLogin: true, logins: ["password", "token"] });
@@ -95,7 +95,7 @@ test("a token logs in as its subject, if the brokers accept it", async () => {
   expect((await browser.get("/api/names")).json).toEqual(["orders"]);
 });
 
-test("the session is a cookie that scripts and other sites do not get, and a logout ends it on the server", async () => {
+test("the session cookie is hidden from scripts and other sites, and logout ends the session on the server", async () => {
   const { served, browser } = await open();
   const { headers } = await browser.logIn("alice");
   expect(headers["set-cookie"]?.[0]).toMatch(/^kontiki-\w+=[\w-]{43}; HttpOnly; SameSite=Strict$/);
@@ -108,7 +108,7 @@ test("the session is a cookie that scripts and other sites do not get, and a log
   expect(await statusOf(other)).toBe(200);
 });
 
-test("a session ends when it is not used, when it is old, and when its user has too many", async () => {
+test("a session ends when it is idle or too old, or when its user has too many sessions", async () => {
   const { served, browser } = await open();
   await browser.logIn("alice");
   served.skip(SESSION_IDLE_MS);
@@ -142,7 +142,7 @@ test("a new password, or a deleted user, ends the session within 30 s", async ()
   expect((await fresh.get("/api/session")).json).toMatchObject({ needsLogin: true, user: null });
 });
 
-test("wrong passwords are limited, also all at once, and say nothing about the user", async () => {
+test("wrong passwords are rate-limited, even if concurrent, and reveal nothing about the user", async () => {
   const { served, browser } = await open();
   expect((await browser.logIn("nobody")).json).toEqual((await browser.logIn("bob", "wrong")).json);
   const tries = await Promise.all(Array.from({ length: 8 }, (_, i) => browser.logIn("alice", `wrong ${i}`)));
@@ -167,7 +167,7 @@ test("neither many names from one address nor many addresses for one name get pa
   expect(taken((i) => [`address ${i}`, "alice"])).toHaveLength(FAILURES_MAX.user);
 });
 
-test("over plain HTTP a password is taken only from this machine, or through a declared proxy with TLS", async () => {
+test("over plain HTTP a password is accepted only from this machine, or through a declared TLS proxy", async () => {
   const { served } = await open({ names: ["kafka.example.com"] });
   for (const headers of [
     { host: "kafka.example.com" },
@@ -192,7 +192,7 @@ test("over plain HTTP a password is taken only from this machine, or through a d
   expect(proxied.served.log[0]?.fields).toEqual({ user: "alice", client: "10.0.0.2" });
 });
 
-test("behind two proxies a login works if the first has TLS, and a refusal names the header", async () => {
+test("behind two proxies, authentication works if the first uses TLS, and a rejection names the header", async () => {
   const { served } = await open({ urls: [new URL("https://tools.example.com/")] });
   const through = (scheme: string, more = {}) =>
     new Browser(served.url, { headers: { host: "tools.example.com", "x-forwarded-proto": scheme, ...more } });
@@ -205,7 +205,7 @@ test("behind two proxies a login works if the first has TLS, and a refusal names
     expect(await browser.logIn("alice")).toMatchObject(refused(403, "X-Forwarded-Proto"));
 });
 
-test("over HTTPS the cookie is Secure, a new certificate is used at once, and plain HTTP is told so", async () => {
+test("over HTTPS the cookie is Secure, a new certificate applies immediately, and plain HTTP gets an error", async () => {
   const authority = Authority.create();
   const materialOf = (name: string) => ({ own: authority.issue({ subject: `CN=${name}` }), authorities: null });
   let material = materialOf("first");
@@ -219,7 +219,7 @@ test("over HTTPS the cookie is Secure, a new certificate is used at once, and pl
   expect([plain.status, String(plain.bytes)]).toEqual([400, "Use https://\n"]);
 });
 
-test("a user who gets an ACL by host is refused from then on, unless a super user", async () => {
+test("a user is rejected once a host-specific ACL applies to them, unless they are a super user", async () => {
   const affected = new Set<string>();
   const { browser } = await open({ access: { hostRules: { affected, superUsers: new Set(["User:admin"]) } } });
   await browser.logIn("alice");

@@ -1,4 +1,7 @@
-/** A console for any cluster, on a free port of loopback. Its routes run in the test's own thread, from the sources; the page is that of the last build. */
+/**
+ * Starts a console for any cluster on a free loopback port. Its routes run from source in the test's thread, and the
+ * page comes from the last build.
+ */
 import * as path from "node:path";
 import type { ApiSettings, ClusterAccess, LogLine } from "../../../src/node/console/worker-message-types.js";
 import { type ConsoleOptions, serveConsole } from "../../../src/node/console/serve.js";
@@ -19,15 +22,15 @@ export interface TestConsoleOptions extends Partial<Pick<ConsoleOptions, "tls" |
 }
 
 export interface TestConsole {
-  /** Without a slash at the end. */
+  /** Without a trailing slash. */
   readonly url: string;
   readonly log: readonly LogLine[];
-  /** Moves the console's clock ahead; its timers do not notice. */
+  /** Advances the console's clock without affecting its timers. */
   skip(ms: number): void;
   close(): Promise<void>;
 }
 
-/** @param bootstrap `host:port`, several in a list or with commas; none for a console without a cluster */
+/** @param bootstrap `host:port` addresses, as an array or comma-separated; empty for a console without a cluster */
 export async function startConsole(
   bootstrap: string | readonly string[],
   { changes = true, logins = [], fixed = {}, routes = ROUTES, access, ...site }: TestConsoleOptions = {},

@@ -1,4 +1,7 @@
-/** What a client's command meets on its way to the controller is no affair of the client's, as long as nobody has decided. */
+/**
+ * Failures on the path to the controller are hidden from the client, as long as the controller has not decided the
+ * command.
+ */
 import { expect, test } from "vitest";
 import type { Rejection } from "../../../src/controller/coordination/admin-command-types.js";
 import { AdminForwarder } from "../../../src/controller/coordination/calls/admin-forwarder.js";

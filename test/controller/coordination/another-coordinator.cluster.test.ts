@@ -1,4 +1,7 @@
-/** Brokers under a coordinator that is not ours: no quorum, no voters in their settings, and an ordinary client that does not notice. */
+/**
+ * Brokers under an alternative coordinator, with no quorum and no configured voters. An ordinary client sees no
+ * difference.
+ */
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startBroker, type BrokerRole } from "../../../src/node/broker-role.js";
@@ -74,7 +77,7 @@ test("a client creates a replicated topic, produces and consumes, even while a b
 
   await send(0);
   await until(20_000, "all of the first records are read", () => got.size === 30);
-  await brokers.shift()?.close(); // its partitions get other leaders
+  await brokers.shift()?.close(); // its partitions get new leaders
   await send(30);
   await until(20_000, "all records are read", () => got.size === 60);
   await Promise.all([consumer.disconnect(), producer.disconnect(), admin.disconnect()]);

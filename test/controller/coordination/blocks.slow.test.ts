@@ -1,6 +1,7 @@
 /**
- * A broker with many partitions comes or goes block by block. Wherever a controller stops, the next one ends in the very image that one go would have made, and
- * the blocks in between never let anything be decided that counts on the broker.
+ * A broker with many partitions is fenced or unfenced one block of partitions at a time. Wherever a controller stops,
+ * its successor must reach the same image as an uninterrupted run, and no intermediate state may allow a decision that
+ * relies on that broker.
  */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -19,7 +20,7 @@ import { Model } from "./model.js";
 
 const BROKERS = 4;
 
-/** Some topics on four brokers, some of which are away. */
+/** Several topics on four brokers, some of which are down. */
 function world(seed: number): Model {
   const model = new Model({
     "min.insync.replicas": String(1 + (seed % 3)),
@@ -57,7 +58,10 @@ function world(seed: number): Model {
   return model;
 }
 
-/** All that the walks decide; positions and so broker epochs depend on the number of batches. */
+/**
+ * The state that the partition scans determine. Log positions, and therefore broker epochs, are omitted because they
+ * depend on the number of batches.
+ */
 function shown(image: ClusterImage): unknown {
   return {
     brokers: image.brokers().map(({ id, fenced, stopping, directories }) => ({ id, fenced, stopping, directories })),
@@ -93,7 +97,8 @@ describe("an operation that another controller resumes after any block has the s
           model.image = image;
           model.limit = 1 + (blocks % 3);
           const done = model.walk(step, id, blocks);
-          expect(model.image.broker(nodeId(id))?.fenced).toBe(step === fenceBlock); // from the first block on
+          // the first block already sets the fenced state
+          expect(model.image.broker(nodeId(id))?.fenced).toBe(step === fenceBlock);
           checkImage(model.image, false);
           if (done) checkImage(model.image);
           model.limit = 2;
@@ -146,7 +151,8 @@ describe("an operation that another controller resumes after any block has the s
           base.limit = 1 + (blocks % 3);
           const done = register(base, blocks);
           if (!done) {
-            expect(base.image.broker(nodeId(id))?.incarnation).not.toBe(ask.incarnation); // not before everything of the old one has ended
+            // the new incarnation registers only after the old one is fully cleaned up
+            expect(base.image.broker(nodeId(id))?.incarnation).not.toBe(ask.incarnation);
             base.mend();
             expect(register(base, Infinity)).toBe(true);
             cut++;

@@ -1,4 +1,7 @@
-/** A broker's session where ZooKeeper numbers the registrations: a response that was on its way when the registration ended counts for nothing. */
+/**
+ * A broker's session when ZooKeeper assigns the registration epochs. A response that was in flight when the
+ * registration ended is ignored.
+ */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { RequestMultiplexer } from "../../../src/controller/coordination/calls/request-multiplexer.js";
@@ -13,7 +16,7 @@ import { ClusterImage } from "../../../src/controller/metadata/image-implementat
 import { TestNet } from "../quorum/world.js";
 import { Model } from "./model.js";
 
-/** A membership whose lease never ends, and a controller that answers when it is told to. */
+/** A membership whose lease never expires, and a controller that responds when the test calls `respond`. */
 class Stage {
   readonly net = new TestNet();
   readonly world = this.net.node("b1").world;
@@ -78,7 +81,7 @@ class Stage {
 
 const ALIVE: ControllerResponse = { kind: "heartbeat", fenced: false, safeToStop: false, position: 0n };
 
-test("a registration that ended while its response was on the way gives no lease", async () => {
+test("a registration that ended while its response was in flight grants no lease", async () => {
   const stage = new Stage();
   stage.registered(5n);
   stage.connect();
@@ -86,7 +89,7 @@ test("a registration that ended while its response was on the way gives no lease
   stage.session.reportLost([]); // the registration ends: the broker has lost data
   await stage.respond({ kind: "registered", fenced: false });
   expect(stage.session.leased).toBe(false);
-  stage.registered(6n); // the controller has yet to take this one
+  stage.registered(6n); // the controller has not accepted this registration yet
   await stage.net.run(10);
   expect(stage.session.leased).toBe(false);
 });

@@ -1,4 +1,7 @@
-/** Sessions of brokers that the controller has called, as with ZooKeeper: a lost response must not register a broker twice. */
+/**
+ * Broker sessions that the controller initiates, as in ZooKeeper mode. A lost response must not register a broker
+ * twice.
+ */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ActiveController } from "../../../src/controller/coordination/active-controller.js";
@@ -20,10 +23,10 @@ import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { TestNet } from "../quorum/world.js";
 import { Model } from "./model.js";
 
-/** A controller on ZooKeeper whose decisions are committed at once, and a broker that it has called. */
+/** A ZooKeeper-mode controller whose decisions commit immediately, and a broker that it has connected to. */
 function controllerOf(model: Model, election: Promise<void> = Promise.resolve()) {
   const committed: MetadataRecord[] = [];
-  /** Whether a majority has acknowledged this controller lately, and whether it would now. */
+  /** Whether a majority has acknowledged this controller recently, and whether a majority would do so now. */
   const majority = { isRecent: true, isThere: true };
   const log = {
     publisher: new Publisher(),

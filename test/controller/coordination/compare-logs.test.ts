@@ -1,4 +1,4 @@
-/** The mark on replicas that have crashed, and the elections that it delays. */
+/** Replicas that crashed are marked as unchecked, and their election waits until the logs have been compared. */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { AdminCommand } from "../../../src/controller/coordination/admin-command-types.js";
@@ -23,7 +23,7 @@ type Ends = {
   readonly [broker: number]: readonly [lastEpoch: number, end: number, lastCorrupt?: { base: number; next: number }];
 };
 
-/** A topic on brokers 1, 2 and 3, of which 1 leads. */
+/** A topic on brokers 1, 2 and 3, led by broker 1. */
 class Cluster extends Model {
   constructor(minIsr = 2, partitions = 1) {
     super({ "min.insync.replicas": String(minIsr) }, DEFAULT_FEATURE_LEVEL);
@@ -69,7 +69,7 @@ class Cluster extends Model {
     this.unfence(id);
   }
 
-  /** The leader asks for this ISR. */
+  /** The leader proposes this ISR. */
   propose(...members: number[]): void {
     const isr = ids(...members).map((id) => ({ id, brokerEpoch: this.image.broker(id)?.epoch ?? -1n }));
     const ask = { ...this.p, partition: 0, isr, recovered: true };
@@ -113,7 +113,7 @@ function withLeader(): Cluster {
   return cluster;
 }
 
-describe("a comparison", () => {
+describe("a log comparison", () => {
   test.each<[string, Ends, string]>([
     ["the longer log", { 2: [1, 9], 3: [1, 8] }, "2"],
     ["the longer log, even with a lower epoch", { 2: [1, 9], 3: [2, 8] }, "2"],
@@ -237,7 +237,7 @@ describe("a replica that was eligible until it reported a loss", () => {
     expect(cluster.compare({ 2: [1, 8], 3: [1, 9] }, Infinity)).toBe("no-candidate");
   });
 
-  test("does not stand in for an eligible replica, and is not awaited by two", () => {
+  test("does not replace an eligible replica, and is not awaited if two are eligible", () => {
     const cluster = new Cluster(3);
     for (const id of [1, 2, 3]) cluster.fence(id);
     cluster.lose(3);
@@ -362,7 +362,7 @@ describe("an unchecked replica is not elected", () => {
   });
 });
 
-describe("the mark", () => {
+describe("the unchecked mark", () => {
   test("ends when the replica rejoins the ISR", () => {
     const cluster = withLeader();
     cluster.propose(2, 3);

@@ -1,4 +1,7 @@
-/** A broker that is cordoned gets nothing new by itself (KIP-1066), whoever said it: its own file, or a dynamic setting, which counts before that. */
+/**
+ * A cordoned broker gets no new replicas automatically (KIP-1066). It can be cordoned by its configuration file or by a
+ * dynamic setting, which takes precedence.
+ */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
@@ -58,7 +61,7 @@ test("new topics and partitions avoid a cordoned broker, and the error says so i
     message:
       "replication factor 3 exceeds the number of brokers that accept new partitions (2): broker 3 is cordoned (cordoned.log.dirs)",
   });
-  expect(holders(model, "before").size).toBe(3); // it keeps what it has
+  expect(holders(model, "before").size).toBe(3); // the cordoned broker keeps its existing replicas
 
   const named = model.do(
     decideReassignments(
@@ -71,7 +74,7 @@ test("new topics and partitions avoid a cordoned broker, and the error says so i
       model.context,
     ),
   );
-  expect(named.results[0]?.error).toBe("NONE"); // whoever names it means it
+  expect(named.results[0]?.error).toBe("NONE"); // an explicit assignment overrides the cordon
   cordon(model, 3, null);
   expect(create(model, "wide", 3)?.error).toBe("NONE");
 });

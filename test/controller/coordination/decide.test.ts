@@ -1,4 +1,4 @@
-/** Decisions as a state, a command, and the exact records that come of it. */
+/** Each test gives a state and a command, and checks the exact records that the controller decides to write. */
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
@@ -404,7 +404,7 @@ describe("requested elections", () => {
         { topic: "t", partition: 0 },
         { topic: "t", partition: 0 },
       ]),
-    ).toEqual(["NONE"]); // named twice, moved once
+    ).toEqual(["NONE"]); // a partition that is listed twice gets one election
     expect(p(model).leader).toBe(1);
   });
 
@@ -566,7 +566,7 @@ describe("topics", () => {
   test.each([
     ["__consumer_offsets", "lose their committed offsets"],
     ["_schemas", "the schema registry does not support more"],
-  ])("%s does not grow, since its readers depend on its number of partitions", (name, reason) => {
+  ])("%s cannot gain partitions, since its readers depend on the partition count", (name, reason) => {
     const model = threeUp();
     make(model, topic(name, [[1]]));
     const { results } = model.do(
@@ -725,7 +725,8 @@ describe("settings", () => {
     ["topic", "t", { name: "retention.ms", op: "set", value: "-2" }, "INVALID_CONFIG"],
     ["topic", "t", { name: "retention.ms", op: "set", value: "9223372036854775808" }, "INVALID_CONFIG"],
     ["topic", "t", { name: "no.such", op: "set", value: "1" }, "INVALID_CONFIG"],
-    ["topic", "t", { name: "no.such", op: "delete", value: null }, "NONE"], // MirrorMaker takes away what its own list names
+    // MirrorMaker deletes settings from its own list, which may be unknown here
+    ["topic", "t", { name: "no.such", op: "delete", value: null }, "NONE"],
     ["topic", "t", { name: "cleanup.policy", op: "set", value: "" }, "NONE"],
     ["topic", "t", { name: "retention.ms", op: "append", value: "1" }, "INVALID_CONFIG"],
     ["topic", "t", { name: "retention.ms", op: "set", value: null }, "INVALID_REQUEST"],
@@ -737,7 +738,8 @@ describe("settings", () => {
     ["broker", "", { name: "message.max.bytes", op: "set", value: "7" }, "NONE"],
     ["broker", "1", { name: "leader.replication.throttled.rate", op: "set", value: "7" }, "NONE"],
     ["broker", "1", { name: "leader.replication.throttled.rate", op: "set", value: "-1" }, "INVALID_CONFIG"],
-    ["broker", "1", { name: "leader.replication.throttled.rate", op: "delete", value: null }, "NONE"], // it is not set, as asked
+    // deleting a setting that is not set succeeds
+    ["broker", "1", { name: "leader.replication.throttled.rate", op: "delete", value: null }, "NONE"],
     ["broker", "1", { name: "ssl.keystore.location", op: "set", value: "/k" }, "INVALID_CONFIG"], // would have no effect
     ["broker", "1", { name: "ssl.client.auth", op: "set", value: "none" }, "NONE"],
   ] as const)("%s %s %o: %s", (type, name, operation, error) => {

@@ -1,4 +1,4 @@
-/** How many replicas a topic gets that names no number, while brokers come and go (kontiki.brokers.expected). */
+/** The replication factor of a topic that specifies none, as brokers join and leave (kontiki.brokers.expected). */
 import { assert, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
@@ -17,7 +17,8 @@ function replicas(model: Model, name: string, replicationFactor = -1): number | 
 const TOO_FEW = "INVALID_REPLICATION_FACTOR";
 
 test("the default replication factor follows the cluster's size, up to the configured value", () => {
-  const model = new Model({ "default.replication.factor": "3", "kontiki.brokers.expected": "1" }); // as the first node was started
+  // the settings that the first node was started with
+  const model = new Model({ "default.replication.factor": "3", "kontiki.brokers.expected": "1" });
   model.up(1);
   expect(replicas(model, "alone")).toBe(1);
   model.up(2, 3);
@@ -26,14 +27,14 @@ test("the default replication factor follows the cluster's size, up to the confi
   expect(replicas(model, "wide")).toBe(3);
 });
 
-test("the first topics of a new cluster wait for its brokers, and those of one that has shrunk do not", () => {
+test("a new cluster's first topics wait for all its brokers, but topics of a shrunken cluster do not", () => {
   const model = new Model({ "default.replication.factor": "3", "kontiki.brokers.expected": "3" });
   model.up(1);
   expect(replicas(model, "early")).toBe(TOO_FEW);
   model.up(2, 3);
   expect(replicas(model, "early")).toBe(3);
   for (const id of [2, 3]) model.fence(id);
-  expect(replicas(model, "two-away")).toBe(3); // they come back
+  expect(replicas(model, "two-away")).toBe(3); // fenced brokers are expected to return
   for (const id of [2, 3]) model.do(decideUnregister(model.image, nodeId(id), model.context));
   expect(replicas(model, "shrunk")).toBe(1);
   expect(replicas(model, "named", 3)).toBe(TOO_FEW);

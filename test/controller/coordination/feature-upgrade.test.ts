@@ -1,4 +1,6 @@
-/** When a cluster that an older build founded goes to the newest feature level, and what holds it back. */
+/**
+ * When a cluster that an older build bootstrapped upgrades to the newest feature level, and what blocks the upgrade.
+ */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { DecisionLog, Outcome } from "../../../src/controller/coordination/metadata-storage-interface.js";
@@ -21,7 +23,7 @@ import { Model } from "./model.js";
 const UNDO = "kontiki.upgrade.undo.ms";
 const RISE = [{ kind: "feature-level", level: DEFAULT_FEATURE_LEVEL }];
 
-/** A cluster of the first release: brokers by the newest level that each reads. */
+/** A cluster of the first release. `levels` maps each broker to the newest feature level that it supports. */
 function old(levels: Readonly<Record<number, number>>, undoMs = 1_000): Model {
   const model = new Model({ [UNDO]: String(undoMs) }, 1);
   for (const [id, reads] of Object.entries(levels)) model.register(Number(id), { reads });
@@ -67,7 +69,7 @@ test("a dynamic cluster setting overrides the rollback window", () => {
   expect(checkUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
 });
 
-/** The brokers' side, on a controller that decides at once. */
+/** The broker's interface to a controller that decides immediately. */
 const asking = (model: Model) => ({
   get image() {
     return model.image;
@@ -88,7 +90,7 @@ test("a request that needs a feature level raises it immediately, or learns whic
   expect(model.image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
   expect(model.do(decideFeatureUpgrade(model.image, DEFAULT_FEATURE_LEVEL, model.context)).results).toMatchObject([
     { error: "NONE" },
-  ]); // two may ask at once
+  ]); // a repeated upgrade succeeds, because two brokers may request it concurrently
 });
 
 test("the feature level rises to the required level even if a node does not support the newest", async () => {
@@ -151,7 +153,7 @@ test("the active controller checks automatically, and logs the start of the roll
   model.register(2, { reads: DEFAULT_FEATURE_LEVEL });
   await net.run(30_000);
   expect(events()).toEqual(["upgrade-complete"]);
-  upgrade.end(); // a successor begins to count anew
+  upgrade.end(); // a new controller restarts the rollback window
   upgrade.begin();
   await net.run(59_000);
   expect(model.image.featureLevel).toBe(1);
@@ -176,6 +178,7 @@ test("no ACLs are stored while a broker that cannot read them could become contr
     expect.stringContaining("upgrade broker 2 first"),
     false,
   ]);
-  model.controllers = [{ id: nodeId(7), reads: 1 }]; // a quorum carries along what it cannot read
+  // a Raft quorum preserves records that a controller cannot interpret
+  model.controllers = [{ id: nodeId(7), reads: 1 }];
   expect([keep()?.error, isKept()]).toEqual(["NONE", true]);
 });

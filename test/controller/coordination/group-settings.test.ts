@@ -1,4 +1,7 @@
-/** Settings of groups (KIP-848) are judged as Apache Kafka 4.3.1 judged the same values, with its defaults for the broker's bounds. */
+/**
+ * Group settings (KIP-848) are validated as Apache Kafka 4.3.1 validated the same values, with Kafka's defaults for the
+ * broker's bounds.
+ */
 import { expect, test } from "vitest";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";

@@ -1,6 +1,7 @@
 /**
- * The smallest coordinator: one object in the process of its brokers, without a log, a quorum or a network. Decisions are those of coordination/decide, made on the newest
- * metadata and valid at once. It shows what a coordinator of another kind has to bring along, and so uses nothing of controller/ and raft/.
+ * A minimal coordinator: one object in its brokers' process, without a log, a quorum or a network. It applies the
+ * decisions of coordination/decide to the newest metadata, and they take effect immediately. It shows what any other
+ * coordinator must provide, so it uses nothing from controller/ or raft/.
  */
 import type { NodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { AdminCommand, AdminReply } from "../../../src/controller/coordination/admin-command-types.js";
@@ -52,7 +53,7 @@ import type { World } from "../../../src/platform/world/world.js";
 
 type Step = typeof fenceBlock;
 
-/** Partitions that are decided at once. */
+/** The number of partitions per block. */
 const BLOCK_PARTITIONS = 1_000;
 
 export class MemoryController {
@@ -66,7 +67,7 @@ export class MemoryController {
     this.#commit(bootstrapRecords("in-memory", this.context));
   }
 
-  /** For the broker of that World, which begins when it is started. */
+  /** Creates the Coordination for the broker in `world`. It is inactive until it is started. */
   coordination(world: World, id: NodeId): Coordination {
     const coordination = new MemoryCoordination(this, world, id);
     this.#brokers.set(id, coordination);
@@ -78,7 +79,7 @@ export class MemoryController {
     return reply;
   }
 
-  /** Decides over all partitions, block by block. */
+  /** Applies `step` to all partitions, block by block. */
   walk(id: NodeId, step: Step): void {
     for (let from: Cursor | null = START; from !== null;) {
       const block: ReturnType<Step> = step(this.image, id, { from, limit: BLOCK_PARTITIONS }, this.context);
@@ -98,7 +99,7 @@ export class MemoryController {
 class MemoryCoordination implements Coordination {
   image = ClusterImage.empty;
   brokerEpoch: bigint | null = null;
-  /** There are no voters to speak of. */
+  /** This coordinator has no voters. */
   readonly quorum = null;
   readonly #onImage: Parameters<Coordination["onImage"]>[0][] = [];
   readonly #onSession: ((state: SessionState) => void)[] = [];
@@ -132,14 +133,14 @@ class MemoryCoordination implements Coordination {
     this.#enter("fenced");
   }
 
-  /** Brokers learn of metadata a moment later, in order, as from any other coordinator. */
+  /** Brokers receive metadata asynchronously and in order, as with any other coordinator. */
   follow(image: ClusterImage, changes: ImageChanges): void {
     this.world.clock.soon(() => {
       const previous = this.image === ClusterImage.empty ? null : this.image;
       this.image = image;
       for (const listener of this.#onImage) listener(image, previous, changes);
       if (this.#state !== "fenced" || image.broker(this.id)?.epoch !== this.brokerEpoch) return;
-      this.cluster.walk(this.id, unfenceBlock); // it knows of its own registration
+      this.cluster.walk(this.id, unfenceBlock); // the broker has seen its own registration
       this.#enter("active");
     });
   }

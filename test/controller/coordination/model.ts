@@ -1,4 +1,4 @@
-/** A metadata log without a quorum: what is decided is replayed at once. */
+/** A metadata log without a quorum: every decision is replayed immediately. */
 import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   decideRegister,
@@ -24,13 +24,13 @@ import { replay } from "../../../src/controller/metadata/replay.js";
 export class Model {
   image = ClusterImage.empty;
   draws = 1;
-  /** Partitions decided at once. */
+  /** The number of partitions per block. */
   limit = 2_000;
   controllers: readonly ControllerBuild[] = [];
   #uuids = 0;
   readonly context: DecideContext;
 
-  /** @param level the feature level that the cluster was founded at */
+  /** @param level the feature level that the cluster was bootstrapped with */
   constructor(settings: Readonly<Record<string, string>> = {}, level = FEATURE_LEVEL) {
     const setting = (name: string): string | null =>
       settings[name] ??
@@ -54,7 +54,7 @@ export class Model {
     return this.draws % end;
   }
 
-  /** Through the codec, as the log would carry it. */
+  /** Round-trips the records through the codec, as the real log does. */
   commit(records: readonly MetadataRecord[]): void {
     if (records.length > 0)
       this.image = replay(this.image, decodeBatch(encodeBatch(records, this.image)), this.image.position + 1n);
@@ -73,9 +73,9 @@ export class Model {
       readonly incarnation?: number;
       readonly lost?: Registering["lost"];
       readonly cordoned?: boolean;
-      /** How long it may be silent before others lead in its place. */
+      /** How long the broker may be silent before its leaderships move to other brokers. */
       readonly patienceMs?: number;
-      /** Its build's newest feature level. */
+      /** The newest feature level that the broker's build supports. */
       readonly reads?: number;
       readonly previousBrokerEpoch?: bigint;
     } = {},
@@ -106,7 +106,7 @@ export class Model {
     }
   }
 
-  /** A walk over all partitions; stops early after `blocks`. @returns whether it came to its end */
+  /** Applies `step` to all partitions, and stops early after `blocks` blocks. @returns whether the scan completed */
   walk(step: typeof fenceBlock, id: number, blocks = Infinity): boolean {
     let from: Cursor | null = START;
     for (let i = 0; from !== null; i++) {
@@ -131,7 +131,7 @@ export class Model {
     this.walk(stopBlock, id);
   }
 
-  /** As a new controller begins. */
+  /** Resumes interrupted operations, as a new controller does at startup. */
   mend(): void {
     for (const broker of this.image.brokers()) this.walk(resumeInterrupted, broker.id);
   }

@@ -1,4 +1,7 @@
-/** Below feature level 3 nodes write and send what older builds know; a node of this build makes the same of it. */
+/**
+ * Below feature level 3, nodes write and send only the formats that older builds understand. A node of this build
+ * interprets them identically.
+ */
 import { Packr } from "msgpackr";
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -18,7 +21,7 @@ const COMMANDS: readonly AdminCommand[] = [
   },
   { kind: "raise-feature-level", level: 2 },
 ];
-/** Kinds of records and commands that the first release reads. */
+/** The record and command kinds that the first release can read. */
 const FIRST_RECORDS = ["feature-level", "broker-registered", "broker-changed", "config-changed"];
 const FIRST_COMMANDS = ["reassign-partitions", "incremental-alter-configs"];
 

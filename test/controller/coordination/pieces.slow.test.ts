@@ -1,4 +1,6 @@
-/** Commands with thousands of items: answered as one, and decided in turns that leave room for heartbeats. */
+/**
+ * A command with thousands of items gets one response, but is processed in slices so that heartbeats are not delayed.
+ */
 import { expect, test } from "vitest";
 import type { AdminCommand, NewTopic } from "../../../src/controller/coordination/admin-command-types.js";
 import { decideInPieces } from "../../../src/controller/coordination/calls/large-admin-commands.js";
@@ -19,12 +21,12 @@ const topic = (name: string, partitions = 1): NewTopic => ({
   configs: [],
 });
 
-/** What a controller does with a command: each decision an entry of the log, committed at once. */
+/** A minimal controller: each decision is one log entry, which commits immediately. */
 class Controller implements DecisionLog {
   readonly model = new Model();
-  /** Bytes of each entry. */
+  /** The size of each entry in bytes. */
   readonly entries: number[] = [];
-  /** Others had their turn so often. */
+  /** How many times the controller yielded to other work. */
   turns = 0;
   readonly standing = { leader: null };
 

@@ -1,4 +1,4 @@
-/** Commands in any order, drawn from a seed, as brokers and administrators could send them. */
+/** Seeded random sequences of the commands that brokers and administrators can send. */
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { decideElections, rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
@@ -16,7 +16,10 @@ import { directory, Model } from "./model.js";
 const BROKERS = 5;
 export class RandomRun extends Model {
   readonly log: (readonly MetadataRecord[])[] = [];
-  /** Steps that may take members out of ISR and ELR for good: losses, and a changed minimum. */
+  /**
+   * Set for steps that may permanently remove members from the ISR and ELR: data loss, and a change of
+   * min.insync.replicas.
+   */
   lossy = false;
   unclean = false;
   /** Brokers also report full and failed disks. */
@@ -25,7 +28,7 @@ export class RandomRun extends Model {
 
   override commit(records: readonly MetadataRecord[]): void {
     super.commit(records);
-    if (records.length > 0) this.log?.push(records); // the first batch comes before the field
+    if (records.length > 0) this.log?.push(records); // the base constructor commits a batch before `log` is initialized
   }
 
   step(): void {

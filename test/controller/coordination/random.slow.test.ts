@@ -1,4 +1,7 @@
-/** Any sequence of commands keeps the rules of the metadata (docs/concepts/guarantees.md): each image on its own, and each step from one to the next. */
+/**
+ * Every sequence of commands preserves the metadata invariants (docs/concepts/guarantees.md), both within each image
+ * and between consecutive images.
+ */
 import { expect, test } from "vitest";
 import { changesBetween, ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
@@ -28,19 +31,22 @@ class Run extends RandomRun {
           expect(is, where).toEqual(was);
           continue;
         }
-        expect(is.partitionEpoch, where).toBe(was.partitionEpoch + changesIn(this, topic.id, i)); // one more for each change
+        // each change increments the partition epoch
+        expect(is.partitionEpoch, where).toBe(was.partitionEpoch + changesIn(this, topic.id, i));
         if (is.replicas.join() !== was.replicas.join()) expect(is.leaderEpoch, where).toBeGreaterThan(was.leaderEpoch);
-        if (is.leader !== was.leader) expect(is.leaderEpoch, where).toBeGreaterThan(was.leaderEpoch); // one leader for each leader epoch
+        // each leader epoch has only one leader
+        if (is.leader !== was.leader) expect(is.leaderEpoch, where).toBeGreaterThan(was.leaderEpoch);
         if (is.leader !== null && is.leader !== was.leader && !this.unclean) {
           const leaves =
             is.removing.length < was.removing.length || (was.leader !== null && before.broker(was.leader)?.stopping);
-          const joined = leaves === true ? is.isr : []; // the leader that leaves asked for it: it holds all that is committed
-          expect([...was.isr, ...was.elr, ...joined], where).toContain(is.leader); // leaders come from ISR or ELR
+          // the departing leader proposed this ISR, so its members have all committed records
+          const joined = leaves === true ? is.isr : [];
+          expect([...was.isr, ...was.elr, ...joined], where).toContain(is.leader);
         }
         const min = effectiveMinIsr(this.image, topic.name, replicationFactor(is), this.context.defaults);
         const eligible = (p: typeof is): number => p.isr.length + p.elr.length;
         if (!this.lossy && !this.unclean && eligible(was) >= min)
-          expect(eligible(is), where).toBeGreaterThanOrEqual(min); // enough replicas have what is committed
+          expect(eligible(is), where).toBeGreaterThanOrEqual(min); // enough replicas have all committed records
       }
     }
   }
@@ -70,10 +76,10 @@ test.each(Array.from({ length: 45 }, (_, i) => i + 1))("commands in any order ke
     const bytes = i % 10 === 0 ? bytesOf(before) : null;
     run.step();
     run.checkStep(before);
-    if (bytes !== null) expect(bytesOf(before).equals(bytes)).toBe(true); // an image that somebody holds never changes
+    if (bytes !== null) expect(bytesOf(before).equals(bytes)).toBe(true); // an existing image never changes
   }
 
-  // The same log gives the same image anywhere, in one go or by way of a snapshot.
+  // The same log yields the same image, whether it is replayed directly or through a snapshot.
   let other = start;
   const changes = new ChangeLog();
   for (const batch of run.log) other = replay(other, decodeBatch(encodeBatch(batch)), other.position + 1n, changes);
@@ -84,7 +90,7 @@ test.each(Array.from({ length: 45 }, (_, i) => i + 1))("commands in any order ke
   expect(bytesOf(loaded).equals(bytesOf(run.image))).toBe(true);
   checkImage(loaded);
 
-  // What replay gathered covers what comparing finds.
+  // The changes collected during replay include all changes found by comparing the images.
   const found = changesBetween(start, loaded);
   expect([...found.topicsCreated].every((id) => changes.topicsCreated.has(id))).toBe(true);
   for (const [id, indexes] of found.partitions)

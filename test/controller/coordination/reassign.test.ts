@@ -1,4 +1,4 @@
-/** Replicas reassigned (KIP-455), decision by decision. */
+/** Partition reassignment (KIP-455), one controller decision at a time. */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
@@ -72,7 +72,7 @@ function minimum(model: Model, value: string): void {
   );
 }
 
-/** The leader asks for this ISR. */
+/** The leader proposes this ISR. */
 function inSync(model: Model, ...isr: readonly number[]) {
   const now = p(model);
   const members = ids(...isr).map((id) => ({ id, brokerEpoch: model.image.broker(id)?.epoch ?? -1n }));
@@ -204,7 +204,7 @@ describe("cancelling a reassignment", () => {
     inSync(model, 1, 4);
     reassign(model, null);
     expect(p(model)).toMatchObject({ replicas: [1, 2, 3, 4], adding: [4], removing: [4], isr: [1, 4] });
-    reassign(model, null); // says nothing new, and does not make 4 one of them
+    reassign(model, null); // a second cancellation changes nothing, and does not make 4 an original replica
     inSync(model, 1, 2, 4);
     expect(p(model)).toMatchObject({ replicas: [1, 2, 3], adding: [], removing: [], isr: [1, 2] });
   });

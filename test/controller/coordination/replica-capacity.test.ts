@@ -3,7 +3,7 @@ import { decideCreatePartitions, decideCreateTopics } from "../../../src/control
 import { REPLICA_BYTES } from "../../../src/platform/world/memory-budget-split.js";
 import { Model } from "./model.js";
 
-/** Broker 2 has memory for 100 replicas. Broker 1 runs an older build, which does not say. */
+/** Broker 2 has memory for 100 replicas. Broker 1 runs an older build, which reports no capacity. */
 function cluster() {
   const model = new Model({});
   model.up(1, 2);

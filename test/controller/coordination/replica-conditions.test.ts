@@ -105,7 +105,7 @@ test("a replica on a failed disk stays eligible, but is not elected before it is
   one.fence(3);
   one.unfence(3);
   expect(one.p.leader).toBeNull();
-  expect(one.report(1, "online").leader).toBeNull(); // it may lack committed records
+  expect(one.report(1, "online").leader).toBeNull(); // broker 1 may lack committed records
   expect(one.report(3, "online")).toMatchObject({ leader: 3, isr: [3], elr: [2] });
 });
 

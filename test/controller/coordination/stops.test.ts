@@ -1,4 +1,7 @@
-/** May this node stop now? The rule by its properties, and what partitions would miss beside a count by hand. */
+/**
+ * Whether a node may stop now. Tests the properties of the rule, and compares the impact on partitions with a direct
+ * count.
+ */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -82,11 +85,12 @@ describe("a request to stop", () => {
       may: false,
       harms: ["the metadata quorum would have 1 of 3 voters caught up, but requires 2: waiting for node 2"],
     });
-    expect(decideShutdown(three([1]), ask(nodeId(1))).may).toBe(false); // a lone survivor is no uninstall
+    // a sole survivor does not mean that the whole cluster is shutting down
+    expect(decideShutdown(three([1]), ask(nodeId(1))).may).toBe(false);
     expect(decideShutdown(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
   });
 
-  test("is granted with a warning if the quorum cannot do without any of its voters", () => {
+  test("is granted with a warning if the quorum needs all of its voters", () => {
     const two: StopView = {
       ...three([0, 1]),
       brokers: { all: ids(0, 1), up: ids(0, 1) },
@@ -126,7 +130,7 @@ describe("the impact of a stop on partitions", () => {
     });
     for (const id of new Set(partitions.flatMap((one) => one.away))) {
       model.fence(id);
-      model.up(id); // back, and in no ISR yet
+      model.up(id); // the broker is back, but not yet in any ISR
     }
     return model;
   }
@@ -162,7 +166,7 @@ describe("the impact of a stop on partitions", () => {
               if (!isr.includes(id)) continue;
               const left = isr.length - 1;
               if (left < replicas.length - 1 && left < minIsr)
-                harmed++; // somebody may still come back
+                harmed++; // another replica may still rejoin the ISR
               else if (left < Math.min(minIsr, replicas.length)) unsparing.push(topic.name);
             }
             const found = impact(model, id, limit);

@@ -18,7 +18,7 @@ test("only the first tiered topic raises the feature level to 7", () => {
   expect(model.image.featureLevel).toBe(7);
 });
 
-test("a prefix has two short names, whatever the cluster id and the topic name", () => {
+test("a prefix has two short components, whatever the cluster id and the topic name", () => {
   const model = new TierModel();
   model.image = model.image.with({ clusterId: "../a b" });
   model.create("x".repeat(249), { [ENABLE]: " TRUE " });

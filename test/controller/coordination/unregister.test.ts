@@ -1,4 +1,4 @@
-/** Brokers that are gone for good: what is forgotten of them, and what must not be. */
+/** Permanently removed brokers: which of their state is deleted, and which must be kept. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {

@@ -1,4 +1,4 @@
-/** Images as values, in columns, by snapshot and by feed. */
+/** Metadata images: immutability, columnar storage, snapshots and the metadata feed. */
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { changesBetween, ChangeLog } from "../../../src/controller/metadata/change-log.js";
@@ -269,7 +269,7 @@ describe("the metadata feed", () => {
     };
   }
 
-  /** What a broker makes of it. */
+  /** The image that a broker builds from these feed messages. */
   function imageOf(messages: readonly FeedMessage[], start = ClusterImage.empty): ClusterImage {
     let image = start;
     let loader: SnapshotLoader | null = null;
@@ -288,7 +288,8 @@ describe("the metadata feed", () => {
     const publisher = new Publisher(limits);
     const say = (batch: readonly MetadataRecord[]): void => {
       const bytes = encodeBatch(batch);
-      publisher.applied(replay(publisher.image, decodeBatch(bytes), publisher.image.position + 3n), bytes); // positions have gaps: no-ops and memberships
+      // positions have gaps for no-op and membership entries
+      publisher.applied(replay(publisher.image, decodeBatch(bytes), publisher.image.position + 3n), bytes);
     };
     say([
       { kind: "cluster", clusterId: "c" },

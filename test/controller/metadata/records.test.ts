@@ -1,8 +1,14 @@
-/** Which builds read the metadata log: a record that a build does not know stops it, so nobody may write one below the feature level that it came with. */
+/**
+ * Compatibility of the metadata log. A build stops at a record that it does not know, so no record may be written below
+ * the feature level that introduced it.
+ */
 import { expect, test } from "vitest";
 import { FEATURE_LEVEL, type MetadataRecord } from "../../../src/controller/metadata/records.js";
 
-/** The feature level that each kind came with. A new kind has no place here until the level is raised, and is written only in clusters at that level. */
+/**
+ * The feature level that introduced each record kind. A new kind requires a new feature level, and is written only in
+ * clusters at that level.
+ */
 const CAME_WITH: { readonly [kind in MetadataRecord["kind"]]: number } = {
   cluster: 1,
   "feature-level": 1,

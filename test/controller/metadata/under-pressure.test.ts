@@ -1,4 +1,4 @@
-/** Who gets `kontiki.retention.under.pressure=delete` without asking for it. */
+/** Which clusters default to `kontiki.retention.under.pressure=delete`. */
 import { expect, test } from "vitest";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
 import { bootstrapRecords } from "../../../src/controller/coordination/decide/bootstrap-records.js";
@@ -16,7 +16,7 @@ function cluster(founder: "this build" | "bcfcd22", file: Readonly<Record<string
   return {
     values: () =>
       topicSettingValues(model.image, "t", setting, model.context.defaults).map((one) => `${one.source} ${one.value}`),
-    /** AlterConfigs: what is not named is removed. */
+    /** Like AlterConfigs, removes every setting that is not listed. */
     replace: (settings: Readonly<Record<string, string>>) => {
       const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
       const resources = [{ type: "broker", name: "", configs } as const];

@@ -1,4 +1,4 @@
-/** Why a broker has no controller, in words; and how often people are told of what goes on. */
+/** The message that explains why a broker has no controller, and how often a persistent problem is logged. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { ControllerSearch } from "../../../src/controller/quorum/controller-search.js";
@@ -26,7 +26,7 @@ test("a controller's report on the quorum takes precedence over connection error
   search.silent(third, "reset");
   expect(search.awaits).toContain("node 3 at c3:9093");
   search.found();
-  search.silent(second, "refused"); // a later search knows nothing of this one
+  search.silent(second, "refused"); // a new search does not keep the results of the previous search
   expect(search.awaits).toBe(
     "the metadata quorum cannot be reached by this broker: waiting for node 2 at c2:9093 (connection refused)",
   );
@@ -36,14 +36,14 @@ test("current voters are tried first, at their configured addresses, and the ini
   const search = new ControllerSearch([first], nodeId(7));
   const turn = (n: number) => Array.from({ length: n }, () => search.next(0)?.host).sort();
   expect(turn(2)).toEqual(["c1", "c1"]);
-  search.learn(undefined); // as builds answer that do not tell
+  search.learn(undefined); // older builds do not report the voters
   search.notActive(first.id, { kind: "not-active", leader: null, controllers: [second, third] });
   expect(search.controllers).toEqual([second, third, first]);
   expect(turn(3)).toEqual(["c1", "c2", "c3"]);
   search.sentTo({ kind: "not-active", leader: third.id, controllers: [second, third] });
   expect(search.next(0)).toEqual(third);
   search.learn([{ ...first, host: "moved" }]);
-  expect(search.controllers).toEqual([first]); // its settings know better
+  expect(search.controllers).toEqual([first]); // the configured address takes precedence
 });
 
 test("a rejection is reported once, even if other controllers are tried in between", () => {

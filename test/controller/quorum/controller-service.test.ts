@@ -1,4 +1,4 @@
-/** Controllers and brokers together on virtual time: registration, fencing, failover, the feed. */
+/** Controllers and brokers together in virtual time: registration, fencing, failover and the metadata feed. */
 import { describe, expect, test } from "vitest";
 import { NO_UUID, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
@@ -28,7 +28,7 @@ class Broker {
   readonly states: SessionState[] = [];
   readonly seen: bigint[] = [];
 
-  /** @param settings the controllers that it was started with; all of them if left out */
+  /** @param settings the controllers that the broker is configured with; all controllers by default */
   constructor(
     readonly cluster: Cluster,
     readonly id: NodeId,
@@ -82,7 +82,7 @@ class Cluster {
     this.quorum.elect(nodeId(100));
   }
 
-  /** @param host where it says that it is */
+  /** @param host the host that the broker advertises */
   registration(id: number, disk = 0, host = `b${id}`): BrokerRegistration {
     const n = this.#incarnations++;
     return {
@@ -264,7 +264,8 @@ describe("losing the lease", () => {
     expect(cluster.partition()).toMatchObject({ leader: 2, leaderEpoch: 1, isr: [2, 3] });
     a.node.frozen = false;
     await cluster.active(a);
-    expect(a.client.image.topic("t")?.partition(0)?.leader).toBe(2); // it knew of its fall before it was let in again
+    // the broker learned that it lost leadership before it was unfenced
+    expect(a.client.image.topic("t")?.partition(0)?.leader).toBe(2);
   });
 
   test("a frozen broker's leaders move long before it is fenced, and it does not rely on its lease until it learns of that", async () => {
@@ -309,12 +310,13 @@ describe("losing the lease", () => {
     const fences = cluster.controllers
       .flatMap((one) => one.node.lines)
       .filter((line) => line.message === "broker fenced");
-    expect(fences).toEqual([]); // its new session came before the second refusal: better proof of life than a dial is of death
+    // the new session arrived before the second refused connection, and a session outweighs a failed probe
+    expect(fences).toEqual([]);
   });
 
   test("one refused connection does not prove a broker dead", async () => {
     const { cluster, a } = await three();
-    cluster.controllers[0]?.node.served.delete(SESSION); // so that no new session speaks for it
+    cluster.controllers[0]?.node.served.delete(SESSION); // prevents a new session from proving that the broker is alive
     const { dials } = cluster.net;
     cluster.net.refused.add(`b1:${PORT}`);
     a.node.breakStreams();
@@ -324,7 +326,8 @@ describe("losing the lease", () => {
     expect(cluster.image.broker(a.id)?.fenced).toBe(false);
   });
 
-  // Ports are mapped, or clients and controllers have networks of their own: a controller is refused where the broker is not.
+  // With port mapping, or separate client and controller networks, a controller's connection can be refused at an
+  // address that does not lead to the broker.
   test.each([
     ["nowhere", "silence", []],
     ["at its source address", "refused", ["b1"]],
@@ -341,7 +344,8 @@ describe("losing the lease", () => {
       await cluster.net.run(100);
 
       const served = cluster.controllers.map(({ node }) => node.served.get(SESSION) ?? (() => undefined));
-      for (const { node } of cluster.controllers) node.served.delete(SESSION); // so that no new session speaks for it
+      // prevents a new session from proving that the broker is alive
+      for (const { node } of cluster.controllers) node.served.delete(SESSION);
       for (let reset = 0; reset < 6; reset++) {
         a.node.breakStreams();
         await cluster.net.run(200);
@@ -408,7 +412,7 @@ describe("losing the lease", () => {
     await cluster.net.run(20_000);
     const { dials } = cluster.net;
     await cluster.net.run(120_000);
-    expect(cluster.net.dials).toBe(dials); // known, so nobody asks any more
+    expect(cluster.net.dials).toBe(dials); // the address is confirmed, so probing has stopped
     a.kill();
     cluster.net.open.delete(`public:${PORT}`);
     await cluster.net.until(() => cluster.image.broker(a.id)?.fenced === true, 500, "fenced");
@@ -440,7 +444,7 @@ describe("a stalled disk", () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     await cluster.topic(a, [1], "alone");
-    a.node.disk.silentMs = 2_900; // slow
+    a.node.disk.silentMs = 2_900; // slow, but not yet stalled
     await cluster.net.run(1_000);
     expect(cluster.partition().leader).toBe(1);
     a.node.disk.silentMs = 3_000;
@@ -484,7 +488,7 @@ describe("incarnations", () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1]);
     expect(cluster.partition()).toMatchObject({ leader: 1, leaderEpoch: 0 });
-    a.node.dead = true; // power is cut and back before anybody has noticed
+    a.node.dead = true; // a power cut and restart that the controller does not notice
     const again = cluster.broker(1);
     await cluster.active(again);
     expect(cluster.partition()).toMatchObject({ leader: 1, isr: [1] });
@@ -521,7 +525,7 @@ describe("incarnations", () => {
     await cluster.net.until(() => cluster.image.broker(c.id)?.fenced === true, 500, "C fenced");
     const back = cluster.broker(3);
     await cluster.active(back);
-    const seen = back.client.brokerEpoch ?? -1n; // what its fetches showed
+    const seen = back.client.brokerEpoch ?? -1n; // the broker epoch that the leader saw in this replica's fetches
     back.kill();
     const wiped = cluster.broker(3, { disk: 1 });
     await cluster.active(wiped);
@@ -558,7 +562,7 @@ describe("incarnations", () => {
 describe("a broker with many partitions is fenced and unfenced in blocks", () => {
   const MANY = 40;
 
-  /** Two partitions a block. */
+  /** Uses two partitions per block. */
   async function many(replicas: readonly number[] = [1, 2, 3]) {
     const cluster = new Cluster({ "min.insync.replicas": "2" }, 2, 2);
     const [a, b, c] = [cluster.broker(1), cluster.broker(2), cluster.broker(3)];
@@ -595,7 +599,7 @@ describe("a broker with many partitions is fenced and unfenced in blocks", () =>
     await cluster.active(b, c);
   });
 
-  test("it stops when all its leaders have moved, and comes back fenced until it has seen where they went", async () => {
+  test("the broker stops once its leaders have moved, and returns fenced until it has seen the new leaders", async () => {
     const { cluster, a, ledBy } = await many();
     let safe = false;
     void a.client.shutdown.leave({ waitMs: 0, moveMs: 10_000 }).then(() => (safe = true));
@@ -607,7 +611,7 @@ describe("a broker with many partitions is fenced and unfenced in blocks", () =>
     expect(cluster.partition()).toMatchObject({ leader: 2, isr: [2, 3] });
   });
 
-  test("its partitions all get their leader, though its stream breaks half-way", async () => {
+  test("all of the broker's partitions get a leader, even if its stream breaks half-way", async () => {
     const { cluster, a, image, ledBy } = await many([1]);
     a.kill();
     await cluster.net.until(() => image()?.broker(a.id)?.fenced === true && ledBy(1) === 0, 1_000, "fenced");
@@ -641,7 +645,8 @@ describe("an idle cluster", () => {
     await cluster.net.run(5_000);
     const before = cluster.net.events;
     await cluster.net.run(60_000);
-    // A heartbeat is a timer, its way there and its way back, and the deadline that ends with it; now and then a lease is looked at, and twice a second who is silent.
+    // Each heartbeat involves a timer, a request, a response and a deadline that ends with it. There is also an
+    // occasional lease check, and a check for silent brokers twice per second.
     expect(cluster.net.events - before).toBeLessThan(3 * 120 * 3 + 120 + 60);
     const service = cluster.controllers[0]?.service.inspect();
     const epochs = [a, b, c].map((one) => one.client.brokerEpoch ?? -1n);
@@ -700,7 +705,7 @@ describe("an idle cluster", () => {
     expect(a.client.inspect()).toMatchObject({ connected: false, waiting: 0, open: 0, feed: { connected: false } });
     const before = cluster.net.events;
     await cluster.net.run(60_000);
-    expect(cluster.net.events).toBe(before); // no timer of it is left
+    expect(cluster.net.events).toBe(before); // the wait leaves no timer behind
   });
 
   test("a closed client does not report that it is waiting", async () => {
@@ -727,7 +732,7 @@ describe("failover of the controller", () => {
       const [frozen] = cluster.controllers;
       if (frozen === undefined) throw new Error("controllers were made");
       frozen.node.frozen = true;
-      await cluster.net.run(1_500); // the others hold an election once they miss it
+      await cluster.net.run(1_500); // the other controllers hold an election once they detect its silence
       cluster.quorum.elect(nodeId(101), { tell: false });
       await cluster.net.run(8_000);
       const fences = cluster.controllers
@@ -780,7 +785,7 @@ describe("failover of the controller", () => {
     expect([a, b, c].map((broker) => broker.client.brokerEpoch)).toEqual(epochs);
     expect(a.client.controller).toBe(101);
     expect(cluster.partition()).toEqual(p);
-    expect(cluster.net.dials).toBeGreaterThanOrEqual(3); // the new one dialled everybody at once
+    expect(cluster.net.dials).toBeGreaterThanOrEqual(3); // the new controller probed all brokers immediately
   });
 
   test("a proposal completes once it is committed, and has an unknown outcome if leadership is lost first", async () => {
@@ -843,12 +848,12 @@ describe("failover of the controller", () => {
     const broker = new Broker(cluster, nodeId(1), cluster.registration(1), "b1", undefined, [nodeId(100)]);
     await cluster.active(broker);
     cluster.quorum.voters = cluster.controllers.map(({ id, node }) => ({ id, host: node.host, port: 1 }));
-    await cluster.net.run(600); // a heartbeat
+    await cluster.net.run(600); // waits for one heartbeat
     first?.node.kill();
     cluster.quorum.elect(nodeId(102));
     await cluster.net.until(() => broker.client.controller === 102, 2_000, "it is with the new one");
     await cluster.active(broker);
-    await cluster.topic(broker, [1]); // and its feed, too, comes from somebody else
+    await cluster.topic(broker, [1]); // the metadata feed also comes from another controller now
     await cluster.net.until(() => broker.client.image.topic("t") !== null, 2_000, "it sees the topic");
   });
 
@@ -876,7 +881,7 @@ test("in a rolling upgrade, a node tolerates the fields that older builds omit",
   expect(await settled(cluster, a.client.confirmLease(1_000))).toBe(true);
 });
 
-/** A session on which neither side hears of fields that came after the first builds. */
+/** A session that drops, in both directions, the fields that were added after the first builds. */
 function asOlderBuilds(stream: RpcStream): RpcStream {
   const without = <T extends { readonly kind: string }>(
     bytes: Uint8Array,
@@ -931,7 +936,7 @@ test("a registration with a frozen controller times out after one lease, without
   const [frozen] = cluster.controllers;
   cluster.quorum.elect(nodeId(101));
   await cluster.net.run(10);
-  if (frozen !== undefined) frozen.node.frozen = true; // brokers ask it first
+  if (frozen !== undefined) frozen.node.frozen = true; // brokers try this controller first
   const broker = cluster.broker(1);
   await cluster.net.until(() => broker.client.controller === nodeId(101), 3_500, "it has found the next one");
 });

@@ -1,4 +1,4 @@
-/** What dials prove of a broker whose session has ended. */
+/** What connection probes prove about a broker whose session has ended. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../src/controller/coordination/failure-detector/failure-detector.js";

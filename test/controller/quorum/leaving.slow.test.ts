@@ -1,4 +1,7 @@
-/** Nodes that leave a cluster on virtual time: one at a time, together, beside a dead one, past a new controller, and beside older builds. */
+/**
+ * Controlled shutdown in virtual time: one node at a time, all nodes together, with a dead node, across a controller
+ * failover, and with older builds.
+ */
 import { describe, expect, test } from "vitest";
 import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
@@ -59,7 +62,7 @@ class Cluster {
     this.quorum.elect(nodeId(100));
   }
 
-  /** The leader knows who is in step: whoever lives. */
+  /** Wraps the quorum so that the leader reports every live voter as caught up. */
   #seen(quorum: Quorum): Quorum {
     const status = (): ReturnType<Quorum["status"]> => {
       const known = quorum.status();
@@ -167,7 +170,7 @@ class Cluster {
     await this.net.until(() => isWhole, 1_000, "the ISR is whole");
   }
 
-  /** Ends a process that is safe to end. */
+  /** Terminates a broker whose shutdown has been approved. */
   async end(broker: Broker): Promise<void> {
     void broker.client.close();
     await this.net.run(20);
@@ -179,11 +182,11 @@ async function three(controllers?: number) {
   const cluster = new Cluster(controllers);
   const brokers = [await cluster.broker(1), await cluster.broker(2), await cluster.broker(3)] as const;
   await cluster.topic(brokers[0], "t", 1, 2, 3);
-  await cluster.net.run(3_000); // its controller has led for a lease
+  await cluster.net.run(3_000); // lets the controller lead for one lease period
   return { cluster, brokers };
 }
 
-/** How a leave ended, once it has. */
+/** Tracks the outcome of a controlled shutdown. */
 function leaving(
   one: { readonly leave: (patience: typeof PATIENT) => Promise<StopStanding> },
   patience = PATIENT,
@@ -381,7 +384,8 @@ test("has all topics checked, over several blocks, for a dry run and again for t
 
   const { stops } = cluster.controller(0).service;
   const says = (kind: "asks" | "wants") => stops.hear(a.id, { stopping: false, wish: { kind, together: false } })?.may;
-  expect([says("asks"), says("asks"), says("wants"), says("wants")]).toEqual([false, true, false, false]); // hears first whether everybody stops
+  // the controller first waits to learn whether all nodes are stopping
+  expect([says("asks"), says("asks"), says("wants"), says("wants")]).toEqual([false, true, false, false]);
 });
 
 test("a dedicated controller transfers leadership before it stops, and counts like any other node", async () => {
@@ -442,7 +446,7 @@ test("a new controller allows no stop until it knows which node is already stopp
   expect(a.client.shutdown.standing.waits).toContain("node 102 is stopping, and only one node may stop at a time");
 });
 
-/** A session whose heartbeats come without what an older build leaves out. */
+/** A session whose heartbeats lack the fields that an older build does not send. */
 function withoutWishes(stream: RpcStream): RpcStream {
   return {
     remote: stream.remote,

@@ -1,4 +1,7 @@
-/** A quorum in memory: entries commit one millisecond after they were proposed, on every member; leadership goes where the test says. */
+/**
+ * An in-memory quorum. Entries commit on every member one millisecond after they are proposed, and the test chooses the
+ * leader.
+ */
 import { nodeId, uuid, type NodeId } from "../../../src/platform/base/branded-id-types.js";
 import type {
   ExpectedPeer,
@@ -29,9 +32,9 @@ export class TestQuorum {
   readonly log: Entry[] = [];
   term = 0;
   leader: NodeId | null = null;
-  /** While true nothing commits and reads find no quorum. */
+  /** While true, nothing commits and reads find no quorum. */
   cut = false;
-  /** As the log has them: a new list each time that somebody comes or goes. */
+  /** The voters according to the log. The array is replaced on every membership change. */
   voters: readonly ExpectedPeer[] = [];
   readonly #members: Member[] = [];
 
@@ -91,7 +94,10 @@ export class TestQuorum {
     };
   }
 
-  /** The old leader is told only if `tell`: a frozen one goes on believing. Entries it could not commit are gone. */
+  /**
+   * The old leader is notified only if `tell` is set; a frozen leader still believes that it leads. Its uncommitted
+   * entries are discarded.
+   */
   elect(id: NodeId, options: { readonly tell: boolean } = { tell: true }): void {
     const old = this.leader;
     this.term++;

@@ -1,4 +1,4 @@
-/** What an operator's command makes of the quorum, step by step. */
+/** How an operator's command changes the quorum's membership, step by step. */
 import { describe, expect, test } from "vitest";
 import { nodeId, NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { changeVoters, handsOverFirst, nextStep } from "../../../src/controller/quorum/voter-administration.js";
@@ -68,13 +68,15 @@ describe("the next step of a voter change", () => {
     expect(said(three, add(4))).toBe("add-learner");
     expect(said(status(three.voters, [member(4)]), add(4))).toBe("promote");
     expect(said(status(three.voters, [member(4, 1)]), add(4))).toBe("add-learner");
-    expect(said(status(three.voters, [member(4, 1)]), add(4), { introduced: true })).toBe("INVALID_REQUEST"); // it came, on another disk than was said
+    // the node joined with a different directory id than the request specified
+    expect(said(status(three.voters, [member(4, 1)]), add(4), { introduced: true })).toBe("INVALID_REQUEST");
     expect(said(three, remove(3))).toBe("remove-voter");
   });
 
   test("a removed voter becomes a learner, and a second removal drops it once it is offline", () => {
     const two = status([member(1), member(2)], [member(3)]);
-    expect(said(two, remove(3), { wallMs: 9_000 })).toBe("remove-voter"); // which the quorum refuses: it is none
+    // the quorum rejects this change, because node 3 is not a voter
+    expect(said(two, remove(3), { wallMs: 9_000 })).toBe("remove-voter");
     expect(said(two, remove(3), { wallMs: 11_000 })).toBe("remove-learner");
     expect(said(two, remove(2), { wallMs: 11_000 })).toBe("remove-voter");
   });
@@ -111,15 +113,16 @@ test("a leader transfers leadership before it removes itself, if a majority of t
     );
   expect(asks({ voters: [member(1), caughtUp(2, 9_500), caughtUp(3, 9_500)] })).toBe(true);
   expect(asks({ voters: [member(1), caughtUp(2, 9_500)] })).toBe(true);
-  expect(asks({})).toBe(false); // one of two others: the removal would be refused
+  expect(asks({})).toBe(false); // only one of the two other voters is caught up, so the removal would be rejected
   expect(asks({ voters: [member(1)] })).toBe(false);
   expect(asks({ leader: nodeId(2), voters: [member(1), caughtUp(2, 9_500)] })).toBe(false);
   expect(asks({ voters: [member(1), caughtUp(2, 9_500)] }, 2)).toBe(false);
-  expect(asks({ voters: [member(1), caughtUp(2, 9_500)] }, 1, 1)).toBe(false); // another disk than the one that leads
+  // the directory id differs from the leader's
+  expect(asks({ voters: [member(1), caughtUp(2, 9_500)] }, 1, 1)).toBe(false);
 });
 
 describe("a command", () => {
-  /** A quorum that answers as it is told, and does what it says yes to. */
+  /** Runs the command against a quorum with scripted responses, which applies the changes that it accepts. */
   async function play(
     command: VoterCommand,
     answers: readonly (Extract<ChangeResult, { ok: false }>["error"] | "ok" | "never")[],

@@ -1,9 +1,11 @@
 /**
- * Worlds of several nodes on one virtual clock, for tests of the control plane: streams and dials are queues, a node can be killed or frozen. Time moves only in
- * `run`, from timer to timer, and every promise chain settles in between.
+ * Worlds for several nodes on one virtual clock, for control plane tests. Streams and connection attempts are queues,
+ * and a node can be killed or frozen. Time advances only in `run`, from timer to timer, and all promise chains settle
+ * in between.
  *
- * It stays beside the Worlds from a seed since tests count its events, to show that nothing ticks at rest, and take away what serves a session: there a
- * message is many events, and a port is open or closed as a whole.
+ * This exists alongside the seeded Worlds because tests count its events, to show that an idle cluster does no periodic
+ * work, and remove individual session handlers. In a seeded World one message takes many events, and a port is open or
+ * closed as a whole.
  */
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
 import { EventRing } from "../../../src/platform/world/event-ring.js";
@@ -31,13 +33,13 @@ export class TestNet {
   #seq = 0;
   #timers: Timer[] = [];
   readonly nodes = new Map<string, TestNode>();
-  /** host:port that accept connections. */
+  /** The `host:port` addresses that accept connections. */
   readonly open = new Set<string>();
-  /** Dials that are refused although somebody listens. */
+  /** Addresses that refuse connections although they have a listener. */
   readonly refused = new Set<string>();
   readonly failures: unknown[] = [];
   dials = 0;
-  /** Timers and deliveries so far. */
+  /** The number of timers fired and messages delivered so far. */
   events = 0;
   #draws = 1;
 
@@ -83,12 +85,12 @@ export class TestNet {
     if (this.failures.length > 0) throw this.failures[0];
   }
 
-  /** Timers that are armed and messages under way. */
+  /** The number of armed timers and messages in flight. */
   get armed(): number {
     return this.#timers.filter((timer) => !timer.cancelled && !timer.node.dead).length;
   }
 
-  /** Runs until it holds; fails after `ms`. */
+  /** Runs until `holds` returns true, and fails after `ms`. */
   async until(holds: () => boolean, ms: number, what: string): Promise<void> {
     for (const end = this.nowMs + ms; !holds();) {
       if (this.nowMs >= end) throw new Error(`not within ${ms} ms: ${what}`);
@@ -100,7 +102,7 @@ export class TestNet {
 export class TestNode {
   dead = false;
   frozen = false;
-  /** All that brokers tell of it. */
+  /** The only disk state that brokers report. */
   readonly disk = { silentMs: 0 };
   readonly lines: { readonly fields: object; readonly message: string }[] = [];
   readonly served = new Map<string, (stream: RpcStream) => void>();
@@ -150,7 +152,7 @@ export class TestNode {
               net.dials++;
               const key = `${to.host}:${to.port}`;
               if (net.open.has(key) && !net.refused.has(key))
-                resolve({ remote: to, destroy: () => undefined } as never); // the control plane looks at nothing else
+                resolve({ remote: to, destroy: () => undefined } as never); // the control plane uses no other member
               else reject(new NetworkFault("refused", key));
             }),
           ),
@@ -188,7 +190,7 @@ export class TestNode {
     return near;
   }
 
-  /** kill -9: streams break, the port is gone, nothing it waited for comes. */
+  /** Simulates kill -9: streams break, the port closes, and the node's pending waits never complete. */
   kill(port?: number): void {
     this.dead = true;
     if (port !== undefined) this.net.open.delete(`${this.host}:${port}`);
@@ -222,7 +224,7 @@ class TestStream implements RpcStream {
     this.#onEnd = callback;
   }
   onDrain(): void {
-    // never full
+    // The send buffer never fills, so there is no drain event.
   }
   queuedBytes(): number {
     return 0;

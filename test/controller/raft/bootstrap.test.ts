@@ -120,7 +120,7 @@ describe("bootstrapping", () => {
         do: "join",
         clusterId: "c",
       });
-      expect(ask(0, one, [hello(2, { expected: "0" })])).toEqual({ do: "bootstrap" }); // as empty as this one
+      expect(ask(0, one, [hello(2, { expected: "0" })])).toEqual({ do: "bootstrap" }); // node 2 is empty too
     });
 
     test("if the settings say that a cluster exists", () => {

@@ -1,6 +1,7 @@
 /**
- * Pure cores joined by queues, with disks that forget what was not synced. After every event the properties of Raft (election safety, log matching, leader completeness, state machine
- * safety and what follows from them) are checked on what all members did: judged by what was durable and what was sent, never by a member's own claim.
+ * Pure Raft cores connected by queues, with disks that lose unsynced writes. After every event, the Raft properties
+ * (election safety, log matching, leader completeness, state machine safety and their corollaries) are checked across
+ * all members. The checks use only durable state and sent messages, never a member's own claims.
  */
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { InMemoryLog } from "../../../src/controller/raft/core/in-memory-log.js";
@@ -39,7 +40,7 @@ import { traceOf } from "./trace.js";
 
 export type Draw = () => number;
 
-/** A small generator, so that a seed is a bug report. */
+/** A small seeded random generator, so that a seed reproduces a failure. */
 export function drawer(seed: number): Draw {
   const draw = drawsFrom(seed);
   return () => draw(2 ** 32) / 2 ** 32;
@@ -72,16 +73,16 @@ export interface Node {
   raft: Raft | null;
   incarnation: number;
   readonly disk: TestDisk;
-  /** Writes not on the disk yet, and how many have been asked for in this incarnation. */
+  /** Writes that have not reached the disk, and the number of writes requested in this incarnation. */
   pending: { readonly count: number; readonly write: Write }[];
   wanted: number;
   syncing: number | null;
   incoming: Uint8Array;
   installing: { readonly point: LogPoint; readonly total: number; readonly after: number } | null;
   applied: { readonly index: number; readonly text: string }[];
-  /** Damaged, and not repaired since: it may lack what it acknowledged. */
+  /** The disk is corrupt and not yet repaired, so the node may lack entries that it acknowledged. */
   damaged: boolean;
-  /** Wiped: the node came back as another member, and this one never will. */
+  /** The disk was wiped. The node returned as a different member, so this member never returns. */
   gone: boolean;
 }
 
@@ -90,7 +91,7 @@ interface Sent {
   readonly incarnation: number;
 }
 
-/** A property was broken. */
+/** A Raft property was violated. */
 export class Breach extends Error {}
 
 const text = (entry: Entry) => (entry.kind === "members" ? "members" : Buffer.from(entry.payload).toString());
@@ -98,21 +99,26 @@ const text = (entry: Entry) => (entry.kind === "members" ? "members" : Buffer.fr
 export class Cluster {
   now = 0;
   readonly nodes = new Map<MemberKey, Node>();
-  /** Messages under way by `from>to`; `old` ones belong to a connection that is gone and come at any time. */
+  /**
+   * Messages in flight, keyed by `from>to`. Messages in `old` belong to a closed connection and may arrive at any time.
+   */
   readonly links = new Map<string, Sent[]>();
   readonly old = new Map<string, Sent[]>();
   readonly cut = new Set<string>();
   readonly leaders = new Map<number, MemberKey>();
   readonly votes = new Map<string, MemberKey>();
   readonly committed = new Map<number, string>(); // index → term:text
-  /** The term in which it was first known to be committed. */
+  /** For each index, the term in which it was first known to be committed. */
   readonly committedIn = new Map<number, number>();
-  readonly seen = new Map<string, string>(); // index@term → text and the term before
+  readonly seen = new Map<string, string>(); // index@term → text and the previous entry's term
   readonly trace: string[] = [];
-  /** Costs more than the steps themselves, so only where somebody reads it. */
+  /** Tracing costs more than the steps themselves, so it is enabled only when the trace is read. */
   tracing = false;
   readonly reads = new Map<number, { readonly atLeast: number; answer: number | "failed" | null }>();
-  /** The membership by whose majority the newest commit was made: by log matching it holds all before it too. */
+  /**
+   * The membership whose majority made the latest commit. By log matching, that majority also holds all earlier
+   * entries.
+   */
   members: Membership = { voters: [], learners: [] };
   #nextRead = 1;
 
@@ -152,7 +158,7 @@ export class Cluster {
     return node;
   }
 
-  // ------------------------------------------------------------------------------------------------ life
+  // ------------------------------------------------------------------------------------------------ lifecycle
 
   start(key: MemberKey): void {
     const node = this.node(key);
@@ -195,7 +201,7 @@ export class Cluster {
     }
   }
 
-  /** Kills the process; with `refused` the others find its port closed. */
+  /** Kills the process. With `refused`, the other nodes find its port closed. */
   crash(key: MemberKey, refused = true): void {
     this.node(key).raft = null;
     this.trace.push(`${this.node(key).member.id} dies`);
@@ -207,14 +213,14 @@ export class Cluster {
     for (const other of this.alive()) this.event(other, { kind: "disconnected", peer: key, refused });
   }
 
-  /** Its disk loses the last `count` entries although it acknowledged them. */
+  /** The node's disk loses its last `count` entries, although the node acknowledged them. */
   damage(key: MemberKey, count: number): void {
     const node = this.node(key);
     node.damaged = true;
     node.disk.entries.splice(Math.max(0, node.disk.entries.length - count));
   }
 
-  /** Its disk is empty from now on: the node is another member, that knows its cluster and nothing else. @returns its new key */
+  /** Wipes the node's disk. The node becomes a new member that knows only its cluster. @returns its new key */
   wipe(key: MemberKey, disk: number): MemberKey {
     if (this.node(key).raft !== null) this.crash(key);
     const old = this.node(key);
@@ -228,10 +234,10 @@ export class Cluster {
     return fresh;
   }
 
-  /** A commit is counted by the newest members, whose own entry may come after it. */
+  /** Commits are counted against the latest membership, whose own entry may not be committed yet. */
   private areMembersCommitted = true;
 
-  /** Does every node that was wiped vote again, and is that committed? */
+  /** Whether every wiped node is a voter again in a committed membership. */
   allReturned(): boolean {
     if (!this.areMembersCommitted) return false;
     const voters = new Set(this.members.voters.map(memberKey));
@@ -242,7 +248,7 @@ export class Cluster {
     );
   }
 
-  /** What the driver does with nodes that came on another disk: they are taken in, and the wiped get their vote back. */
+  /** Handles nodes that return with a new disk as the driver does: admits them, and promotes wiped voters again. */
   considerMembers(): void {
     const leader = this.leader();
     const raft = leader === null ? null : this.node(leader).raft;
@@ -261,7 +267,7 @@ export class Cluster {
     if (next !== null) this.change(next.members, leader);
   }
 
-  /** The connection breaks and is made again: what it carried is lost, or comes late. */
+  /** Breaks and re-establishes the connection. Its messages in flight are lost or arrive late. */
   reconnect(a: MemberKey, b: MemberKey): void {
     for (const [from, to] of [
       [a, b],
@@ -315,7 +321,7 @@ export class Cluster {
     this.checkRenewals(node.raft);
   }
 
-  /** By term: until when its leader expects earlier ones to renew leases. */
+  /** For each term, the time until which its leader assumes that earlier leaders may still renew leases. */
   private readonly renewalEnds = new Map<number, number>();
 
   private checkRenewals(raft: Raft | null): void {
@@ -417,7 +423,8 @@ export class Cluster {
     if (node.disk.hard.term !== term || node.disk.hard.votedFor !== key)
       throw new Breach(`R2: ${key} leads in ${term} before its own vote is durable`);
     for (const [index, value] of this.committed) {
-      if ((this.committedIn.get(index) ?? 0) > term) continue; // votes that come late can make a leader of a term that is over: it commits nothing
+      // late votes can elect a leader for a term that has already ended, and that leader commits nothing
+      if ((this.committedIn.get(index) ?? 0) > term) continue;
       const entry = node.raft?.log.entry(index) ?? null;
       const covered = index <= (node.raft?.snapshot?.index ?? 0);
       if (!covered && (entry === null || `${entry.term}:${text(entry)}` !== value))
@@ -481,7 +488,8 @@ export class Cluster {
     const node = this.node(key);
     const { installing } = node;
     if (node.raft === null || installing === null) return;
-    if (node.pending.some((one) => one.count <= installing.after)) return; // effects are in order: first what was wanted before
+    // effects run in order, so earlier writes must finish first
+    if (node.pending.some((one) => one.count <= installing.after)) return;
     node.installing = null;
     if (node.incoming.length !== installing.total)
       return this.event(key, { kind: "install-failed", point: installing.point });
@@ -498,12 +506,13 @@ export class Cluster {
       .slice(0, 2);
   }
 
-  /** The member makes a snapshot of what it has applied. */
+  /** The member takes a snapshot of its applied state. */
   compact(key: MemberKey): void {
     const node = this.node(key);
     const { raft } = node;
     if (raft === null || raft.applied <= (node.disk.snapshots[0]?.index ?? 0)) return;
-    if (node.pending.some((one) => one.write.do === "save")) return; // the driver writes a snapshot after what was wanted before
+    // the driver writes a snapshot only after earlier writes have finished
+    if (node.pending.some((one) => one.write.do === "save")) return;
     const members = raft.log.membersAt(raft.applied);
     const data = Buffer.from(JSON.stringify({ members, applied: node.applied }));
     const snapshot: TestSnapshot = {
@@ -524,7 +533,7 @@ export class Cluster {
     const [from = "", to = ""] = link.split(">");
     const next = queues.get(link)?.shift();
     if (next === undefined || this.cut.has(link)) return;
-    // A peer takes nothing from an incarnation once it knows a newer one.
+    // A peer ignores messages from an old incarnation once it knows a newer incarnation.
     if (this.node(from).raft !== null && next.incarnation !== this.node(from).incarnation) return;
     this.event(to, { kind: "message", from, message: next.message });
   }
@@ -533,7 +542,7 @@ export class Cluster {
     return [...queues].filter(([, queue]) => queue.length > 0).map(([link]) => link);
   }
 
-  /** Lets time pass to the next timer of anybody. */
+  /** Advances time to the next timer of any node. */
   tick(): void {
     const due = this.alive()
       .map((key) => ({ key, at: nextTickMs(this.node(key).raft as Raft) }))
@@ -564,7 +573,7 @@ export class Cluster {
     return id;
   }
 
-  /** Delivers and syncs all there is, without time passing. */
+  /** Delivers all messages and syncs all writes, without advancing time. */
   settle(): void {
     for (let busy = true; busy;) {
       busy = false;
@@ -584,7 +593,7 @@ export class Cluster {
     }
   }
 
-  /** Everything works again, and time passes. */
+  /** Removes all faults, then advances time by `ticks` timers. */
   heal(ticks: number): void {
     this.cut.clear();
     this.old.clear();
@@ -599,7 +608,7 @@ export class Cluster {
 
   // ------------------------------------------------------------------------------------------------ properties
 
-  /** The log as it will be when all that is wanted is written. */
+  /** The log as it will be once all pending writes are complete. */
   private written(key: MemberKey, node: Node): readonly Entry[] {
     const disk = { ...node.disk, entries: [...node.disk.entries] };
     for (const { write } of node.pending) this.write(key, disk, write);
@@ -619,7 +628,7 @@ export class Cluster {
   ): void {
     const { raft } = node;
     if (raft === null) return;
-    // R4: index and term tell the content and what came before, on all nodes, for all time.
+    // R4: index and term determine an entry's content and all preceding entries, on all nodes and at all times.
     for (
       let index = Math.max(raft.log.base.index + 1, raft.log.last.index - 3);
       index <= raft.log.last.index;
@@ -654,7 +663,7 @@ export class Cluster {
     }
   }
 
-  /** R8: what is committed is on a majority of the voters' disks, those known to be damaged excepted. */
+  /** R8: committed entries are on a majority of the voters' disks, except for disks known to be corrupt. */
   checkDurable(): void {
     if (this.members.voters.length === 0) return;
     for (const [index, value] of this.committed) {

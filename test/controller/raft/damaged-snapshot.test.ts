@@ -1,4 +1,4 @@
-/** A leader's snapshot file is damaged while the leader runs. */
+/** A leader's snapshot file is corrupted while the leader runs. */
 import { afterEach, expect, test } from "vitest";
 import { FOLDER, Nodes, type TestNode } from "./nodes.js";
 

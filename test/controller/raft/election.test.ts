@@ -74,7 +74,7 @@ describe("elections", () => {
     s.cut(1, 3).cut(2, 3);
     s.timeout(1).deliver(1, 2).deliver(2, 1).sync(1).deliver(1, 2).skip();
     s.crash(2).start(2);
-    expect(s.inspect(2)).toMatchObject({ term: 1, votedFor: null }); // it had not been written
+    expect(s.inspect(2)).toMatchObject({ term: 1, votedFor: null }); // the vote had not been written
     s.skip().event(2, {
       kind: "message",
       from: s.key(3),
@@ -187,7 +187,7 @@ describe("elections", () => {
     s.isolate(3).run(10_000).settle();
     expect(s.inspect(3)).toMatchObject({ role: "prospective", term: 2 });
     s.heal().skip();
-    s.cluster.now = s.raft(3).electionAtMs; // it asks before it hears the leader
+    s.cluster.now = s.raft(3).electionAtMs; // node 3 requests pre-votes before it hears from the leader
     s.event(3, { kind: "tick" }).settle();
     expect(s.said()).toMatchInlineSnapshot(`
       "3→1 pre-vote t3 last 2@2
@@ -221,7 +221,7 @@ describe("elections", () => {
 
   test("a leader that gets no responses steps down within an election timeout, before it could serve anything stale", () => {
     const s = new Script([1, 2, 3]).elect(1);
-    s.cut(2, 1).cut(3, 1); // it is heard, and hears nobody
+    s.cut(2, 1).cut(3, 1); // the leader can send but receives nothing
     for (let i = 0; i < 20 && s.inspect(1).role === "leader"; i++) s.timeout(1);
     s.skip();
     expect(s.inspect(1)).toMatchObject({ role: "prospective", leader: null, term: 2 });
@@ -248,16 +248,16 @@ describe("elections", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").settle().timeout(1).settle().skip();
     const killedAt = s.cluster.now;
-    s.crash(1).skip(); // connections lost, and no dial yet
+    s.crash(1).skip(); // the connections are lost, but no node has tried to reconnect yet
     s.event(2, { kind: "disconnected", peer: s.key(1), refused: true });
-    s.timeout(2).settle(); // 3 has not noticed, and refuses
+    s.timeout(2).settle(); // node 3 has not detected the exit, and rejects the pre-vote
     expect(s.said()).toMatchInlineSnapshot(`
       "2 follows nobody t2
       2→1 pre-vote t3 last 3@2
       2→3 pre-vote t3 last 3@2
       3→2 pre-vote refused t2"
     `);
-    s.wait(101); // too late to answer 2 again
+    s.wait(101); // too late for node 3 to grant node 2's earlier pre-vote
     s.event(3, { kind: "disconnected", peer: s.key(1), refused: true });
     s.timeout(3).settle();
     expect(s.said()).toMatchInlineSnapshot(`

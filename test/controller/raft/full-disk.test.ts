@@ -1,4 +1,4 @@
-/** A quorum on disks that are full. FULL_DISK=all tries each call of a member's life. */
+/** A quorum on full disks. With FULL_DISK=all, the disk fills at every disk call of a member's lifetime in turn. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
@@ -52,7 +52,7 @@ test("a member with a full disk grants no vote, and shuts down without waiting",
 test("the ballast lets a single voter start and append many entries on a full disk, and is recreated", async () => {
   nodes = Nodes.make(0);
   const host = nodes.sim.machine("n1", { disk: { ballastBytes: 32 * 1024 } });
-  const node = { id: 1, host, up: false } as TestNode; // the rest when it is booted
+  const node = { id: 1, host, up: false } as TestNode; // the other fields are set at boot
   nodes.nodes.push(node);
   await nodes.boot(node);
   await nodes.commit("a");
@@ -66,7 +66,7 @@ test("the ballast lets a single voter start and append many entries on a full di
   await nodes.until("it is whole", () => ballast() === 32 * 1024);
 });
 
-/** Founds a cluster, and commits through rolls and snapshots. */
+/** Bootstraps a cluster, and commits entries across segment rolls and snapshots. */
 class Life {
   readonly machine = new TextMachine();
   quorum: Quorum | null = null;

@@ -9,7 +9,7 @@ describe("membership", () => {
   test("a learner replicates the log, but counts towards the quorum only once its promotion is appended", () => {
     const s = new Script([1, 2], [3]).elect(1);
     s.crash(2).propose(1, "a").settle();
-    expect(s.inspect(1).commit).toBe(2); // 1 and 3 have it, and that is no majority of voters
+    expect(s.inspect(1).commit).toBe(2); // nodes 1 and 3 have the entry, which is not a majority of the voters
     s.start(2).settle().skip();
     s.change(1, [1, 2, 3]);
     expect(s.said()).toMatchInlineSnapshot(`
@@ -33,7 +33,7 @@ describe("membership", () => {
   test("no change before an entry of the leader's own term is committed", () => {
     const s = new Script([1, 2, 3, 4], [5]).elect(1);
     for (const id of [2, 3, 4, 5]) s.cut(1, id);
-    s.change(1, [1, 2, 3, 4, 5]).sync(1).heal().crash(1).skip(); // in 1's log only
+    s.change(1, [1, 2, 3, 4, 5]).sync(1).heal().crash(1).skip(); // the change is only in node 1's log
     s.wait(3000)
       .timeout(2)
       .deliver(2, 3)
@@ -49,7 +49,7 @@ describe("membership", () => {
     expect(s.inspect(2)).toMatchObject({ role: "leader", commit: 2 });
     s.skip().change(2, [2, 3, 4]);
     expect(s.said()).toBe("2 refuses the change");
-    s.settle().skip().change(2, [2, 3, 4], [5]).settle(); // its no-op is committed now
+    s.settle().skip().change(2, [2, 3, 4], [5]).settle(); // the new leader's no-op is committed now
     expect(s.said()).not.toContain("refuses");
     s.start(1).settle().wait(3000);
     s.timeout(1).settle();
@@ -69,7 +69,8 @@ describe("membership", () => {
   test("a leader that removes itself leads without counting itself, and steps down when that is committed", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.change(1, [2, 3]).sync(1).deliver(1, 2).sync(2).deliver(2, 1);
-    expect(s.inspect(1)).toMatchObject({ role: "leader", commit: 2 }); // 1 and 2 have it; of 2 and 3 that is one
+    // nodes 1 and 2 have the entry, but that is only one of the new voters 2 and 3
+    expect(s.inspect(1)).toMatchObject({ role: "leader", commit: 2 });
     s.skip().deliver(1, 3).sync(3).deliver(3, 1);
     expect(s.said()).toMatchInlineSnapshot(`
       "3 appends 3@2=members
@@ -83,20 +84,21 @@ describe("membership", () => {
     s.settle();
     expect([s.inspect(2).role, s.inspect(3).role]).toContain("leader");
     s.wait(5000).skip().event(1, { kind: "tick" });
-    expect(s.said()).toBe(""); // it does not stand again
+    expect(s.said()).toBe(""); // the removed leader does not campaign again
   });
 
   test("a removed voter campaigns until its removal is committed, since it may be the only node that can win", () => {
     const s = new Script([1, 2, 3, 4]).elect(1);
     s.cut(1, 2).cut(1, 3).change(1, [1, 2, 3], [4]).sync(1).deliver(1, 4).sync(4).crash(1).heal();
     s.wait(3000).timeout(2).timeout(3).settle();
-    expect([s.inspect(2).role, s.inspect(3).role]).not.toContain("leader"); // of four it is three, and 4 has more than they
+    // a majority of four needs three votes, and node 4 has a longer log than nodes 2 and 3
+    expect([s.inspect(2).role, s.inspect(3).role]).not.toContain("leader");
     s.timeout(4).settle();
     expect(s.inspect(4).role).toBe("follower");
     expect([s.inspect(2).role, s.inspect(3).role]).toContain("leader");
     expect(s.raft(2).log.members.voters.length).toBe(3);
     s.wait(5000).skip().timeout(4);
-    expect(s.said()).toBe("4 follows nobody t4"); // and asks for no votes
+    expect(s.said()).toBe("4 follows nobody t4"); // node 4 requests no votes
   });
 });
 
@@ -140,7 +142,7 @@ describe("a requested membership change", () => {
     const s = new Script([1, 2], [3]).elect(1);
     s.settle().wait(5_000);
     for (let i = 0; i < 5; i++) {
-      s.propose(1, `${i}`).sync(1).deliver(1, 2).sync(2).deliver(2, 1); // committed without 3
+      s.propose(1, `${i}`).sync(1).deliver(1, 2).sync(2).deliver(2, 1); // committed without node 3
       s.propose(1, `${i}`).deliver(1, 3).sync(3);
       s.propose(1, `${i}`).sync(1).deliver(1, 2).sync(2).deliver(2, 1).deliver(3, 1);
     }
@@ -155,7 +157,8 @@ describe("a requested membership change", () => {
       const next = nextMembership(s.raft(1), { kind: "remove-voter", ...member(id, disk) }, s.cluster.now);
       return next.ok ? next.members.learners.map((one) => one.replaces ?? "none") : next.error;
     };
-    expect([claims(3, 0), claims(3, 1)]).toEqual([["none"], "invalid"]); // the new disk does not vote yet
+    // the member with the new disk is not a voter yet
+    expect([claims(3, 0), claims(3, 1)]).toEqual([["none"], "invalid"]);
     for (let i = 0; i < 6; i++) s.timeout(1).settle();
     s.cluster.considerMembers();
     s.settle();
@@ -203,7 +206,7 @@ describe("a wiped voter", () => {
       .log.members.learners.map((one) => `${one.id}${one.directoryId.at(-1)}`)
       .join(" ");
 
-  /** Heartbeats of the leader go round for as long, and nothing is considered meanwhile. */
+  /** Runs the leader's heartbeats for `ms`, without evaluating membership changes. */
   function beat(s: Script, ms: number, id = 1): Script {
     for (const end = s.cluster.now + ms; s.cluster.now < end;) s.timeout(id).settle();
     return s;
@@ -223,7 +226,8 @@ describe("a wiped voter", () => {
     beat(s, 300);
     expect(s.inspect(3).commit).toBe(s.inspect(1).commit);
     s.crash(2).propose(1, "b").settle();
-    expect(s.inspect(1).commit).toBeLessThan(s.inspect(1).last.index); // 1 and the learner have it: no majority of 1, 2 and the old 3
+    // node 1 and the learner have the entry, which is not a majority of voters 1, 2 and the old 3
+    expect(s.inspect(1).commit).toBeLessThan(s.inspect(1).last.index);
     s.crash(1).start(2).settle();
     for (let i = 0; i < 5; i++) s.timeout(2).settle();
     expect(s.inspect(2).role).not.toBe("leader");
@@ -280,13 +284,13 @@ describe("a wiped voter", () => {
 
   test("is promoted only after it has been caught up, and its old identity silent, for the whole waiting period", () => {
     const s = beat(wiped(), AFTER_MS - 500);
-    beat(s.isolate(3), 1_500).heal(); // it was behind for a moment
+    beat(s.isolate(3), 1_500).heal(); // the learner lags briefly
     beat(s, 1_500);
     expect(nextReplacement(s.raft(1), s.cluster.now)).toBeNull();
     beat(s, 1_000);
     s.cluster.considerMembers();
     expect(voters(s)).toBe("10 20");
-    beat(s.isolate(3).settle().propose(1, "b"), 1_500); // 2 has both
+    beat(s.isolate(3).settle().propose(1, "b"), 1_500); // node 2 has both the removal and the new entry
     expect(s.inspect(1).commit).toBe(s.inspect(1).last.index);
     expect(nextReplacement(s.raft(1), s.cluster.now)).toBeNull();
 

@@ -1,4 +1,7 @@
-/** What a node without a leader says: whom it awaits, where, and how the last dial there ended. */
+/**
+ * The status of a node without a leader: which nodes it waits for, their addresses, and the result of the last
+ * connection attempt.
+ */
 import { expect, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { missingLeaderReason } from "../../../src/controller/raft/describe-quorum-status.js";

@@ -1,4 +1,4 @@
-/** Whole members of a quorum in simulated time, each on a machine of its own. */
+/** Complete quorum members in simulated time, each on its own machine. */
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
 import type { Leadership, Quorum, QuorumConfig, StateMachine } from "../../../src/controller/raft/quorum-interfaces.js";
@@ -6,10 +6,10 @@ import type { Machine } from "../../../src/testing/sim-host/machine.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { LiveStage } from "../../testing/sim-host/live-stage.js";
 
-/** Remembers the data entries as text. */
+/** Stores the data entries as text. */
 export class TextMachine implements StateMachine {
   texts: string[] = [];
-  /** Where each was applied. */
+  /** The log index at which each text was applied. */
   readonly places = new Map<string, number>();
   index = 0;
   leaderships: Leadership[] = [];
@@ -25,7 +25,7 @@ export class TextMachine implements StateMachine {
     } else if (entry.payload.length > 0) throw new Error("no payload but of data");
   }
 
-  /** No generator, which would look at the texts only when its first block is asked for. */
+  /** Not a generator, because a generator would read the texts only when its first block is requested. */
   snapshot(): IterableIterator<Uint8Array> {
     const blocks: Uint8Array[] = [];
     for (let i = 0; i < this.texts.length; i += 10)
@@ -55,7 +55,7 @@ export interface TestNode {
 }
 
 export const PORT = 9093;
-/** Where a node's quorum is on its disk. */
+/** The quorum directory on a node's disk. */
 export const FOLDER = "/data/quorum";
 
 export class Nodes extends LiveStage {
@@ -67,10 +67,11 @@ export class Nodes extends LiveStage {
     return all;
   }
 
-  /** Each has its address, and none is started. */
+  /** Creates the nodes with their addresses, without starting them. */
   static make(count: number, seed = 1): Nodes {
     const all = new Nodes(seed);
-    for (let id = 1; id <= count; id++) all.nodes.push({ id, host: all.sim.machine(`n${id}`), up: false } as TestNode); // the rest when it is booted
+    // the other fields are set at boot
+    for (let id = 1; id <= count; id++) all.nodes.push({ id, host: all.sim.machine(`n${id}`), up: false } as TestNode);
     return all;
   }
 
@@ -89,19 +90,19 @@ export class Nodes extends LiveStage {
     node.up = true;
   }
 
-  /** Changes a file of a node that does not run. */
+  /** Modifies a file of a stopped node. */
   change(node: TestNode, path: string, change: (bytes: Buffer) => Buffer | void): void {
     const bytes = Buffer.from(node.host.disk.cached(path) ?? []);
     node.host.disk.replaceFile(path, change(bytes) ?? bytes);
   }
 
-  /** Gives a node that does not run the disk of another one, as it is. */
+  /** Gives a stopped node the unmodified disk of another node. */
   moveDisk(from: TestNode, to: TestNode): void {
     to.host.disk.wipe();
     for (const { path, file } of from.host.disk.tree.files()) to.host.disk.replaceFile(path, file.bytes());
   }
 
-  /** As kill -9: the port refuses from now on. */
+  /** Simulates kill -9: the port refuses connections from now on. */
   kill(node: TestNode): void {
     node.up = false;
     node.host.crash();
@@ -124,7 +125,7 @@ export class Nodes extends LiveStage {
     return this.up.map((node) => JSON.stringify(node.quorum.inspect()));
   }
 
-  /** Proposes until it is committed and applied on all that are up. */
+  /** Retries the proposal until it is committed and applied on all running nodes. */
   async commit(text: string): Promise<void> {
     await this.until(`${text} is proposed`, () => this.leader()?.quorum.propose(Buffer.from(text)).ok);
     await this.until(`${text} is applied`, () => this.up.every((node) => node.machine.texts.includes(text)));

@@ -1,4 +1,7 @@
-/** Nodes that are found by their number: a quorum grows and shrinks while nobody's settings change, and nobody founds a second cluster. */
+/**
+ * Nodes whose addresses derive from their ids: the quorum grows and shrinks without changes to any node's settings, and
+ * no node bootstraps a second cluster.
+ */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { QuorumConfig } from "../../../src/controller/raft/quorum-interfaces.js";
@@ -9,13 +12,13 @@ describe("a quorum configured by voter count", () => {
   beforeEach(() => void (nodes = Nodes.make(5)));
   afterEach(() => nodes.end());
 
-  /** Expects nodes 1 to `size`; any other has an address too. */
+  /** Expects nodes 1 to `size`. Nodes with other ids also have an address. */
   const sized = (size: number, more: Partial<QuorumConfig> = {}): Partial<QuorumConfig> => ({
     peers: nodes.peers.slice(0, size),
     controllerAt: (id) => nodes.peers.find((peer) => peer.id === id) ?? null,
     ...more,
   });
-  const node = (id: number): TestNode => nodes.nodes[id - 1] as TestNode; // there are five
+  const node = (id: number): TestNode => nodes.nodes[id - 1] as TestNode; // five nodes exist
   const standing = (id: number) => node(id).quorum.status().standing;
   const clusters = () => [...new Set(nodes.up.map((one) => one.quorum.status().clusterId))];
   const change = async (kind: "promote" | "remove-voter", id: number) => {
@@ -37,7 +40,7 @@ describe("a quorum configured by voter count", () => {
     await nodes.boot(node(1), sized(1));
     await nodes.commit("a");
     for (const id of [2, 3]) await nodes.boot(node(id), sized(3));
-    await nodes.boot(node(5), sized(3)); // its pod goes soon
+    await nodes.boot(node(5), sized(3)); // simulates a pod that is about to be removed
     await nodes.commit("b");
     await nodes.until("they are learners", () => [2, 3, 5].every((id) => standing(id) === "learner"));
     for (const id of [2, 3]) await change("promote", id);
@@ -47,7 +50,7 @@ describe("a quorum configured by voter count", () => {
       [5],
       [],
     ]);
-    nodes.kill(node(1)); // the others know each other by now
+    nodes.kill(node(1)); // the other nodes know each other by now
     await nodes.commit("c");
     expect(node(5).machine.texts).toEqual(["a", "b", "c"]);
   });
@@ -64,7 +67,7 @@ describe("a quorum configured by voter count", () => {
     expect(clusters()).toEqual([cluster]);
 
     wipe(1);
-    await nodes.boot(node(1), sized(1)); // as if the others' pods were about to go
+    await nodes.boot(node(1), sized(1)); // as if the other nodes' pods were about to be removed
     await nodes.commit("c");
     expect([clusters(), node(1).machine.texts]).toEqual([[cluster], ["a", "b", "c"]]);
   });

@@ -1,4 +1,4 @@
-/** Who is reached where, and what a lost stream says of the member behind it. */
+/** Which address each member is reached at, and what a lost stream implies about that member. */
 import { expect, test, vi } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { Message } from "../../../src/controller/raft/core/messages.js";
@@ -47,7 +47,7 @@ function member(net: TestNet, host: string, id: number, parts = true) {
 test("a member is declared dead only at an address where it was reachable", async () => {
   const net = new TestNet();
   const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
-  a.reach(2, "old", "b"); // where settings and log disagree
+  a.reach(2, "old", "b"); // the settings and the log give different addresses
   await net.until(() => a.told.includes("connected"), 1_000, "connected");
   for (let reset = 0; reset < 5; reset++) {
     a.node.breakStreams();
@@ -70,7 +70,7 @@ test("an unreachable member gets messages on its inbound stream, and its death i
   await net.run(10);
   expect([a.heard, b.heard]).toEqual([[`${key(2)} timeout-now`], [`${key(1)} timeout-now`]]);
 
-  a.reach(2, "b"); // its name is there at last: our own stream is the better one
+  a.reach(2, "b"); // the member's name finally resolves, and the outbound stream is preferred
   await net.run(2_000);
   expect(a.told).toEqual(["connected", "lost", "connected"]);
   a.peers.send(key(2), ask);
@@ -99,7 +99,7 @@ test.each(["hung-up", "reset"] as const)(
 
     const dials = vi.mocked(rpc.open).mock.calls.length;
     await net.run(200);
-    expect(rpc.open).toHaveBeenCalledTimes(dials); // the failover has the CPU
+    expect(rpc.open).toHaveBeenCalledTimes(dials); // no further connection attempts compete with the failover for CPU
   },
 );
 
@@ -109,7 +109,7 @@ test("a member that still sends messages is alive, regardless of the state of it
   a.reach(2, "b");
   b.reach(1, "a");
   await net.run(100);
-  b.node.served.clear(); // refuses from now on
+  b.node.served.clear(); // node b refuses connections from now on
   for (const stream of [...a.node.streams]) if (stream.remote.host === "b" && stream.remote.port === 1) stream.close();
   await net.run(5_000);
   expect(a.told).not.toContain("gone");

@@ -12,7 +12,7 @@ function refuseDials({ sim }: Nodes, from: TestNode, to: TestNode): void {
   sim.network.breakConnections([from.host.name, to.host.name], "reset");
 }
 
-describe("a quorum of whole nodes", () => {
+describe("a quorum of complete nodes", () => {
   let nodes: Nodes | null = null;
   afterEach(async () => {
     await nodes?.end();
@@ -36,7 +36,7 @@ describe("a quorum of whole nodes", () => {
     const [one, two, three] = nodes.nodes;
     await nodes.boot(one!, { reads: 2 });
     await nodes.boot(two!, { reads: 1 });
-    await nodes.boot(three!); // as a build that does not say it
+    await nodes.boot(three!); // simulates a build that does not report its feature level
     const leader = await nodes.until("a leader", () => nodes!.leader());
     const told = () => leader.quorum.status().voters.map((voter) => voter.reads);
     await nodes.until("all were heard", () => told().filter((level) => level !== undefined).length === 2);
@@ -83,7 +83,7 @@ describe("a quorum of whole nodes", () => {
     const end = BigInt(leader.quorum.inspect().lastIndex + 1);
     await nodes.until("the follower has all", () => told() === end);
     nodes.kill(follower);
-    // Its two streams break one after the other, which looks like a new connection in between.
+    // The follower's two streams break one after the other, which briefly looks like a new connection.
     await nodes.until("both streams are gone", () => leader.quorum.inspect().openStreams === 2);
     expect(told()).toBe(end);
     await nodes.commit("d");
@@ -173,7 +173,8 @@ describe("a quorum of whole nodes", () => {
       message,
       sign,
     ) {
-      const isLater = message.kind === "snapshot" && message.position > 0; // the first goes again where a second stream takes the place of the one before
+      // ignores the first chunk, which is resent when a second stream replaces the first
+      const isLater = message.kind === "snapshot" && message.position > 0;
       const isLost = isLater && sent.push(message.position) <= lost;
       if (!isLost) send.call(this, to, message, sign);
     });
@@ -217,7 +218,7 @@ describe("a quorum of whole nodes", () => {
     ).toEqual(nodes.nodes.map((node) => node.quorum.status().directoryId).sort());
     expect(leader.quorum.status().notes).toEqual([]);
     const other = nodes.nodes.find((node) => node !== leader && node !== wiped)!;
-    nodes.kill(other); // its vote counts now
+    nodes.kill(other); // the wiped node's vote counts now
     await nodes.commit("c");
     expect(nodes.faults).toEqual([]);
   });
@@ -232,7 +233,7 @@ describe("a quorum of whole nodes", () => {
     wiped.host.disk.wipe();
     await nodes.boot(wiped, { replaceAfterMs });
     const told = new Map<string, number>();
-    // After whatever happens anywhere, so that the time for the change comes with one of them.
+    // Proposes after every simulation event, so that a proposal coincides with the membership change.
     await nodes.until("it votes again, and all is applied", () => {
       const text = `${told.size}`;
       const proposal = wiped.quorum.status().standing === "voter" ? null : leader.quorum.propose(Buffer.from(text));
@@ -267,7 +268,7 @@ describe("a quorum of whole nodes", () => {
     await expect(nodes.boot(one!)).rejects.toThrow("belongs to node 7, but this is node 1");
   });
 
-  test("a node of another cluster is rejected with both ids, and disturbs nobody", async () => {
+  test("a node of another cluster is rejected with both ids, and does not disrupt the quorum", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const other = await Nodes.start(1, {}, 2);

@@ -8,11 +8,14 @@ interface Options {
   readonly learners?: number;
   readonly steps?: number;
   readonly tracing?: boolean;
-  /** One disk at a time is wiped, and its node votes again before the next one is. */
+  /** Wipes one disk at a time. The next disk is wiped only after the previous node votes again. */
   readonly wipes?: boolean;
 }
 
-/** One run: draws of messages, syncs, timers, crashes, cuts, damage, proposals, snapshots and changes, then healing. */
+/**
+ * One run: random messages, syncs, timers, crashes, network partitions, disk corruption, proposals, snapshots and
+ * membership changes, followed by recovery from all faults.
+ */
 export function run(
   seed: number,
   { voters, learners = 0, steps = 900, tracing = false, wipes = false }: Options,
@@ -52,7 +55,7 @@ export function run(
   return cluster;
 }
 
-/** A voter loses its disk: one at a time, and no other is damaged, until it votes again. */
+/** Wipes a voter's disk, but only if no disk is corrupt and every voter that was wiped earlier votes again. */
 function wipe(cluster: Cluster, keys: MemberKey[], pick: <T>(list: readonly T[]) => T): void {
   const key = pick(keys);
   if (!cluster.allReturned() || keys.some((one) => cluster.node(one).damaged) || cluster.committed.size === 0) return;
@@ -70,7 +73,7 @@ function fault(
   const down = cluster.node(a).raft === null;
   if (dice < 0.2 && !down) cluster.crash(a, draw() < 0.7);
   else if (dice < 0.5 && down) {
-    // At most one disk at a time is damaged, and it is whole again before the next one is.
+    // At most one disk is corrupt at a time, and it is repaired before the next one is corrupted.
     const others = cluster.allReturned() && keys.filter((key) => key !== a).every((key) => !cluster.node(key).damaged);
     if (draw() < 0.3 && others && keys.length > 1) cluster.damage(a, 1 + Math.floor(draw() * 4));
     cluster.start(a);
@@ -97,7 +100,7 @@ function changeMembers(cluster: Cluster, pick: <T>(list: readonly T[]) => T): vo
   )
     return;
   const { voters, learners } = raft.log.members;
-  // Never fewer than three: of two, one damaged disk is half, and nobody may be elected.
+  // Keep at least three voters: with two, one corrupt disk is enough to prevent an election.
   const who = pick([...cluster.nodes.values()]).member;
   const isVoter = voters.some((one) => memberKey(one) === memberKey(who));
   if (isVoter && voters.length > 3)

@@ -3,7 +3,7 @@ import { SLOW_TO_APPLY_BYTES } from "../../../src/controller/raft/types.js";
 import { Script } from "./transcript.js";
 
 describe("replication", () => {
-  test("an entry is acknowledged when it is on the follower's disk, and the leader counts itself when it is on its own", () => {
+  test("a follower acknowledges an entry, and the leader counts itself, only once the entry is on its disk", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.cut(1, 3).propose(1, "a").deliver(1, 2);
     expect(s.said()).toMatchInlineSnapshot(`
@@ -108,16 +108,17 @@ describe("replication", () => {
     `);
   });
 
-  test("figure 8 of the Raft paper: an entry of an older term on a majority is not committed by counting, only through one of the leader's own", () => {
+  test("Raft figure 8: an older term's entry on a majority commits only through an entry of the current term", () => {
     const s = new Script([1, 2, 3, 4, 5], [], { batchMaxBytes: 1 }).elect(1);
     for (const id of [3, 4, 5]) s.cut(1, id);
-    s.propose(1, "old").deliver(1, 2).sync(1, 2).crash(1).heal(); // (a) on 1 and 2 only
-    s.wait(3000).timeout(5); // (b) 5 leads with the votes of 3 and 4, and dies with its no-op
+    s.propose(1, "old").deliver(1, 2).sync(1, 2).crash(1).heal(); // (a) The entry is on nodes 1 and 2 only.
+    s.wait(3000).timeout(5); // (b) Node 5 is elected by 3 and 4, and crashes before replicating its no-op.
     for (const id of [3, 4]) s.deliver(5, id).deliver(id, 5);
     s.sync(5);
     for (const id of [3, 4]) s.deliver(5, id).sync(id).deliver(id, 5);
     expect(s.inspect(5)).toMatchObject({ role: "leader", term: 3 });
-    s.sync(5).crash(5).start(1).wait(3000).timeout(1).settle().timeout(1); // (c) 1 hears of term 3, and leads again in 4
+    // (c) Node 1 learns of term 3, and is elected again in term 4.
+    s.sync(5).crash(5).start(1).wait(3000).timeout(1).settle().timeout(1);
     for (const id of [2, 3]) s.deliver(1, id).deliver(id, 1);
     s.sync(1);
     for (const id of [2, 3]) s.deliver(1, id).sync(id).deliver(id, 1);
@@ -138,7 +139,7 @@ describe("replication", () => {
 
   test("a sync that began before a truncation does not cover the rewritten entries", () => {
     const s = new Script([1, 2, 3]).elect(1);
-    s.propose(1, "a").deliver(1, 2); // 2 has 3@2, its sync has begun
+    s.propose(1, "a").deliver(1, 2); // Node 2 has appended index 3 in term 2, and has started to sync it.
     const append = (term: number, index: number, entryTerm: number) =>
       ({
         kind: "message",
@@ -160,7 +161,7 @@ describe("replication", () => {
       },
     });
     expect(s.raft(2).log.last).toEqual({ index: 3, term: 2 });
-    s.sync(2); // of the first write only
+    s.sync(2); // This sync covers only the first write.
     expect(s.inspect(2).durable).toBe(2);
     s.sync(2);
     expect(s.inspect(2).durable).toBe(3);

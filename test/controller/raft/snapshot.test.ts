@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Script } from "./transcript.js";
 
-/** Leader 1 has compacted what 3 lacks. */
+/** Leader 1 has compacted the entries that follower 3 is missing. */
 function behind(): Script {
   const s = new Script([1, 2, 3], [], { chunkBytes: 600 }).elect(1);
   s.crash(3);
@@ -14,7 +14,7 @@ function behind(): Script {
 }
 
 describe("snapshots", () => {
-  test("come in chunks, are checked and durable before they count, and entries follow", () => {
+  test("arrive in chunks, are verified and synced before they take effect, and are followed by entries", () => {
     const s = behind();
     s.skip().start(3).settle().timeout(1).settle();
     expect(s.said()).toMatchInlineSnapshot(`
@@ -61,7 +61,7 @@ describe("snapshots", () => {
     s.propose(1, "a").settle().timeout(1).settle();
     s.cluster.compact(s.key(1));
     const [of] = s.cluster.node(s.key(1)).disk.snapshots;
-    s.crash(3).start(3).skip(); // it does not know what is committed
+    s.crash(3).start(3).skip(); // The restart resets the commit index of node 3.
     expect(s.inspect(3).commit).toBe(0);
     s.event(3, {
       kind: "message",
@@ -112,11 +112,11 @@ describe("snapshots", () => {
     expect(s.inspect(3).commit).toBe(s.inspect(1).commit);
   });
 
-  test("a voter that lost acknowledged entries does not vote until it reaches the current leader's commit index", () => {
+  test("a voter that lost acknowledged entries votes only after reaching the current leader's commit index", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(3).propose(1, "kept by 1 and 2").settle().propose(1, "and this").settle().heal();
     s.crash(2);
-    s.cluster.damage(s.key(2), 2); // it has only what 3 has
+    s.cluster.damage(s.key(2), 2); // Node 2 loses the two entries that node 3 is also missing.
     s.crash(1).start(2).wait(3000).skip();
     s.timeout(2).timeout(3).settle();
     expect(s.said()).toMatchInlineSnapshot(`
@@ -153,7 +153,7 @@ describe("snapshots", () => {
     ] as const)
       s.cluster.cut.delete(`${s.key(from)}>${s.key(to)}`);
     s.start(1).wait(5000);
-    s.timeout(4).settle(); // 1 is back and has "a"; 4 and 5 lack it
+    s.timeout(4).settle(); // Node 1 has restarted and has entry "a", which nodes 4 and 5 are missing.
     expect(s.inspect(4).role).not.toBe("leader");
     s.timeout(1).settle();
     expect(s.inspect(1).role).toBe("leader");

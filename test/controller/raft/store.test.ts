@@ -106,7 +106,7 @@ describe("the log on disk", () => {
     const disk = await filled(entries(1, 4), 10_000);
     const [file] = logFiles(disk) as [string];
     const whole = disk.file(file);
-    const four = whole.length - 49; // records are 29 bytes and 20 of payload
+    const four = whole.length - 49; // A record has 29 bytes of overhead and 20 bytes of payload.
     for (let end = four + 1; end < whole.length; end++) {
       const torn = disk.afterPowerLoss("everything");
       torn.put(file, whole.subarray(0, end));
@@ -118,7 +118,7 @@ describe("the log on disk", () => {
     }
   });
 
-  test("a bad byte before the last record is reported as corruption until it is repaired, and nothing is discarded", async () => {
+  test("a bad byte before the last record is reported as corruption until repaired, and nothing is discarded", async () => {
     const disk = await filled(entries(1, 4), 10_000);
     const [file] = logFiles(disk) as [string];
     const whole = disk.file(file);
@@ -153,7 +153,7 @@ describe("the log on disk", () => {
     expect((await held(swapped)).damaged).toBe(true);
   });
 
-  test("a power loss during any write, truncation or roll keeps all durable entries, and never looks like corruption", async () => {
+  test("a power loss in any write, truncation or roll keeps durable entries, and never looks like corruption", async () => {
     const script: Write[][] = [
       [save(1, "1/a")],
       [append(...entries(1, 5))],
@@ -183,7 +183,8 @@ describe("the log on disk", () => {
         expect(restored.corrupt, at).toBe(false);
         expect(restored.hard.term, at).toBeGreaterThanOrEqual([0, 1, 1, 1, 2, 2, 3][done] ?? 0);
         const { last } = restored.log;
-        const least = [0, 0, 5, 3, 5, 1, 2][done] ?? 0; // while a group that cuts is under way, what it cuts may be gone
+        // While a write group with a truncation is in progress, the truncated entries may already be gone.
+        const least = [0, 0, 5, 3, 5, 1, 2][done] ?? 0;
         expect(last.index, at).toBeGreaterThanOrEqual(least);
         if (done === script.length) break;
         expect(failAt).toBeLessThan(500);

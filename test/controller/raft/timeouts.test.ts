@@ -1,4 +1,7 @@
-/** When members give up on each other, what they say of it, and what a successor knows of earlier leaders' leases. */
+/**
+ * Tests when members time out, which cause they report, and what a new leader knows about the leases of earlier
+ * leaders.
+ */
 import { describe, expect, test } from "vitest";
 import { minLeaderTimeoutMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
@@ -6,10 +9,10 @@ import { mayRenew } from "../../../src/controller/raft/core/broker-lease-window.
 import { PART_BYTES } from "../../../src/controller/raft/envelope-reader.js";
 import { Script } from "./transcript.js";
 
-/** The old leader's clock runs at this share of its successor's. */
+/** The rate of the old leader's clock, relative to its successor's clock. */
 const SLOW_CLOCK = 0.88;
 
-/** Node 1 has led for so long that the time of its first, unstated renewal is over. */
+/** Node 1 has been leader long enough for its initial, implicit lease renewal to have expired. */
 const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
 const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
 

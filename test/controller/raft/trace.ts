@@ -1,4 +1,4 @@
-/** One effect as one short line, for transcripts. */
+/** Formats an effect as one short line, for transcripts. */
 import type { Effect, Message } from "../../../src/controller/raft/core/messages.js";
 import type { Raft } from "../../../src/controller/raft/core/raft-state.js";
 import type { Entry, LogPoint } from "../../../src/controller/raft/types.js";

@@ -1,4 +1,4 @@
-/** A quorum that does only what a script tells it, and prints the whole exchange. */
+/** A Raft quorum that is driven step by step from a script, and that records a transcript of the exchange. */
 import { TIMING, type Event } from "../../../src/controller/raft/core/messages.js";
 import { nextTickMs, type Raft } from "../../../src/controller/raft/core/raft-state.js";
 import { memberKey, type Membership } from "../../../src/controller/raft/types.js";
@@ -15,7 +15,7 @@ export class Script {
     this.skip();
   }
 
-  /** What was said and done since the last call. */
+  /** Returns the transcript of messages and actions since the last call. */
   said(): string {
     const lines = this.cluster.trace.slice(this.#read);
     this.skip();
@@ -63,7 +63,7 @@ export class Script {
     return this;
   }
 
-  /** Time passes until this member's timer fires, and nobody else's. */
+  /** Advances time until this member's timer fires. No other member's timer fires. */
   timeout(id: number): this {
     this.cluster.now = Math.max(this.cluster.now, nextTickMs(this.raft(id)));
     return this.event(id, { kind: "tick" });
@@ -96,7 +96,7 @@ export class Script {
     return this;
   }
 
-  /** Messages from one to another; all there are now unless told how many. */
+  /** Delivers messages from one member to another: by default, all that are queued. */
   deliver(
     from: number,
     to: number,
@@ -106,13 +106,13 @@ export class Script {
     return this;
   }
 
-  /** Messages, and syncs, until nothing moves. */
+  /** Delivers messages and completes syncs until none are pending. */
   settle(): this {
     this.cluster.settle();
     return this;
   }
 
-  /** Everything happens as it may for so long. */
+  /** Runs the cluster normally for `ms`, with messages, syncs and timers. */
   run(ms: number): this {
     const untilMs = this.cluster.now + ms;
     while (this.cluster.now < untilMs) {
@@ -143,7 +143,7 @@ export class Script {
     return this;
   }
 
-  /** As crash, and the others find the port closed. */
+  /** Like `crash`, but the other members also notice that the port is closed. */
   kill(id: number): this {
     this.cluster.crash(this.key(id), true);
     return this;
@@ -154,7 +154,7 @@ export class Script {
     return this;
   }
 
-  /** Elects a member without a word in the transcript. */
+  /** Elects a member without recording the election in the transcript. */
   elect(id: number): this {
     this.timeout(id).settle();
     if (this.raft(id).role.name !== "leader") throw new Error(`${id} was not elected:\n${this.said()}`);

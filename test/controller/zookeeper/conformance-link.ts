@@ -1,4 +1,4 @@
-/** The way between a client and a server, which a test can cut or hold. */
+/** A proxy between a client and a server, which a test can disconnect or stall. */
 import { type Connection, NetworkFault } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
 import type { Remote } from "../../../src/platform/world/network.js";
@@ -22,12 +22,12 @@ export class Link {
     return link;
   }
 
-  /** Ends all connections; new ones are let through. */
+  /** Closes all current connections. New connections are still accepted. */
   cut(): void {
     for (const end of this.#ends) end.destroy();
   }
 
-  /** Nothing comes through any more, and nobody is told. */
+  /** Stops forwarding data without closing the connections. */
   hold(): void {
     this.#held ??= [];
   }
@@ -62,7 +62,7 @@ export class Link {
       if (!(error instanceof NetworkFault)) throw error;
       return end();
     }
-    if (!this.#ends.has(near)) return far.destroy(); // it was cut meanwhile
+    if (!this.#ends.has(near)) return far.destroy(); // The client connection was closed in the meantime.
     this.#ends.add(far);
     far.onData((chunk) => this.#pass(near, new Uint8Array(chunk)));
     far.onFinish(end);

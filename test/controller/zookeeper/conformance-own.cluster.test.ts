@@ -1,4 +1,4 @@
-/** Our server keeps what ZooKeeper promises: the suite is the same as for Apache ZooKeeper. */
+/** Runs the same conformance suite against Kontiki's ZooKeeper server as against Apache ZooKeeper. */
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startZooKeeperServer } from "../../../src/controller/zookeeper/server/server.js";
 import { conformance } from "./conformance.js";
@@ -10,7 +10,8 @@ conformance("a server of ours", async (making) => {
   const server = await startZooKeeperServer(await making.world(), {
     listen: { host: "127.0.0.1", port: 0 },
     tickMs: TICK_MS,
-    quorum: { nodeId: id, directory: "zookeeper", peers: [{ id, host: "127.0.0.1", port: 1 }] }, // nobody else dials it
+    // No other server connects to this address.
+    quorum: { nodeId: id, directory: "zookeeper", peers: [{ id, host: "127.0.0.1", port: 1 }] },
   });
   await server.serving();
   return { servers: [server], tickMs: TICK_MS, stop: () => server.close() };

@@ -1,4 +1,4 @@
-/** Apache ZooKeeper, alone and as an ensemble: what our client believes of ZooKeeper is true. */
+/** Verifies our client's assumptions against Apache ZooKeeper, standalone and as an ensemble. */
 import { describe, test } from "vitest";
 import { conformance } from "./conformance.js";
 import { findRealZooKeeper, startForTest } from "./real-zookeeper.js";

@@ -1,6 +1,7 @@
 /**
- * What a coordinator may rely on in any ZooKeeper server, asked over real sockets with our client: one suite for Apache ZooKeeper and for the server of ours. Each test has
- * a chroot of its own, so that they share an ensemble.
+ * The guarantees that a coordinator may rely on in any ZooKeeper server, tested with our client over real sockets. The
+ * same suite runs against Apache ZooKeeper and Kontiki's server. Each test has its own chroot, so that all tests can
+ * share an ensemble.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { askServer, valuesIn } from "../../../src/testing/lab/four-letter-words.js";
@@ -19,7 +20,7 @@ import { Link } from "./conformance-link.js";
 
 export interface Ensemble {
   readonly servers: readonly Remote[];
-  /** Sessions last from 2 to 20 of them. */
+  /** Session timeouts range from 2 to 20 ticks. */
   readonly tickMs: number;
   stop(): Promise<void>;
 }
@@ -28,14 +29,17 @@ const PATIENCE_MS = 20_000;
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const none = bytes("");
 
-/** The value of an answer that is expected to be good. */
+/** Unwraps a result that is expected to be successful. */
 async function value<T>(asked: Promise<ZkResult<T>>): Promise<T> {
   const answer = await asked;
   if (!answer.ok) throw new Error(answer.error);
   return answer.value;
 }
 
-/** @param exact a read after a sync is never behind. Apache's are, in one of some hundred on a busy machine: nothing of ours may rely on it with them */
+/**
+ * @param exact whether a read after a sync is never stale. On a busy machine, Apache ZooKeeper returns a stale read
+ * once in a few hundred, so Kontiki must not rely on this guarantee there.
+ */
 export function conformance(name: string, start: (making: HostMaking) => Promise<Ensemble>, exact = true): void {
   describe(name, () => {
     let making: HostMaking;
@@ -74,11 +78,11 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       const client = connectZooKeeper(world, config(changes));
       clients.push(client);
       await until("a client is connected", () => client.state === "connected");
-      await value(client.sync("/")); // its server may not know our chroot yet
+      await value(client.sync("/")); // This client's server may not have applied the creation of the chroot yet.
       return client;
     }
 
-    /** Through a link that the test can cut. */
+    /** Connects through a proxy that the test can disconnect. */
     async function connectOver(changes: Partial<ZooKeeperConfig> = {}): Promise<{ client: ZooKeeper; link: Link }> {
       const link = await Link.to(world, ensemble.servers[0] ?? { host: "", port: 0 });
       const client = await connect({ servers: [{ host: "127.0.0.1", port: link.port }], ...changes });
@@ -117,7 +121,8 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       };
       const before = await syncs();
       const writes = 5;
-      for (let i = 0; i < writes; i++) await value(client.create(`/synced-${i}`, none)); // one after the other: none shares a sync
+      // The writes are sequential, so that no two share an fsync.
+      for (let i = 0; i < writes; i++) await value(client.create(`/synced-${i}`, none));
       const majority = Math.floor(ensemble.servers.length / 2) + 1;
       expect((await syncs()) - before).toBeGreaterThanOrEqual(majority * writes);
     });
@@ -191,7 +196,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       await value(client.create("/other", none));
       expect(await next()).toBe("/n-0000000003");
       const { stat } = await value(client.children("/"));
-      expect([stat.numChildren, stat.cversion]).toEqual([2, 6]); // 4 came, 2 went
+      expect([stat.numChildren, stat.cversion]).toEqual([2, 6]); // cversion counts 4 creations and 2 deletions.
     });
 
     test("a multi is atomic, and names the failed operation", async () => {
@@ -209,10 +214,12 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       ]);
       if (!all.ok) throw new Error(`${all.error} at ${all.at}`);
       expect(all.value.map((one) => (one.kind === "create" ? one.path : one.kind))).toEqual(
-        ["/a", "/a/b-0000000000", "setData", "check", "delete", "/c"], // with its number, below our chroot
+        // The path includes the sequence number, and is relative to the chroot.
+        ["/a", "/a/b-0000000000", "setData", "check", "delete", "/c"],
       );
       const stats = await Promise.all(["/a", "/c"].map((path) => value(client.exists(path))));
-      expect(stats.map((stat) => stat?.czxid)).toEqual([all.zxid, all.zxid]); // one transaction
+      // Both znodes were created in one transaction.
+      expect(stats.map((stat) => stat?.czxid)).toEqual([all.zxid, all.zxid]);
       expect(stats[0]?.version).toBe(1);
 
       const faults: readonly (readonly [Change, string])[] = [
@@ -282,7 +289,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(await client.get("/")).toEqual({ ok: false, error: "session-expired" });
     });
 
-    test("a persistent watch reports each change of a znode and its children, and a recursive watch of all descendants", async () => {
+    test("a persistent watch reports each change of a znode and its children, or all descendants if recursive", async () => {
       const [writer, near, deep] = [await connect(), await connect(), await connect()];
       const [nearEvents, deepEvents] = [record(near), record(deep)];
       await value(near.watch("/a", "persistent"));
@@ -301,7 +308,8 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       await until("both were told", () => isLast(nearEvents.at(-1)) && isLast(deepEvents.at(-1)));
       const texts = (events: readonly WatchEvent[]) => events.map(({ kind, path }) => `${kind} ${path}`);
       expect(texts(nearEvents)).toEqual(
-        ["created /a", "changed /a", "children /a", "children /a", "changed /a", "deleted /a"], // b came, and b went
+        // Child b was created and then deleted.
+        ["created /a", "changed /a", "children /a", "children /a", "changed /a", "deleted /a"],
       );
       expect(texts(deepEvents)).toEqual([
         ...["created /a", "changed /a", "created /a/b", "created /a/b/c", "changed /a/b"],
@@ -335,7 +343,8 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
     test.runIf(exact)(
       "after a sync, a read shows all earlier writes, even from another client on another server",
       async () => {
-        const at = async (i: number): Promise<ZooKeeper> => connect({ servers: ensemble.servers.slice(i, i + 1) }); // each has one to talk to
+        // Each client is pinned to one server.
+        const at = async (i: number): Promise<ZooKeeper> => connect({ servers: ensemble.servers.slice(i, i + 1) });
         const [writer, reader] = [await at(0), await at(ensemble.servers.length - 1)];
         await value(writer.create("/a", none));
         for (let version = 1; version <= 50; version++) {

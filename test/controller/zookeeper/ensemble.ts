@@ -1,4 +1,4 @@
-/** Servers of ours in simulated time, each on a machine of its own, and clients beside them. */
+/** Kontiki ZooKeeper servers, each on its own simulated machine, and their clients. */
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
@@ -39,7 +39,8 @@ export class Ensemble extends LiveStage {
     quorum: Partial<ZooKeeperServerConfig["quorum"]> = {},
   ): Promise<Ensemble> {
     const all = new Ensemble(seed, quorum);
-    for (let id = 1; id <= count; id++) all.members.push({ id, host: all.sim.machine(`zk${id}`), up: false } as Member); // the rest when it is booted
+    // `boot` sets the remaining fields.
+    for (let id = 1; id <= count; id++) all.members.push({ id, host: all.sim.machine(`zk${id}`), up: false } as Member);
     for (const member of all.members) await all.boot(member);
     await all.served();
     return all;
@@ -61,7 +62,7 @@ export class Ensemble extends LiveStage {
     member.up = true;
   }
 
-  /** As kill -9. */
+  /** Like kill -9. */
   kill(member: Member): void {
     member.up = false;
     member.host.crash();
@@ -75,7 +76,7 @@ export class Ensemble extends LiveStage {
     return this.up.find(({ server }) => ["leader", "standalone"].includes(server.status().mode ?? "")) ?? null;
   }
 
-  /** All that are up serve clients. */
+  /** Waits until all running members serve clients. */
   async served(): Promise<void> {
     await this.until("the members serve", () => this.up.every(({ server }) => server.status().mode !== null));
   }
@@ -86,7 +87,7 @@ export class Ensemble extends LiveStage {
     return member;
   }
 
-  /** A World of its own for a client. */
+  /** Creates a separate World for a client. */
   clientWorld(): SimWorld {
     return this.sim.world(`client${++this.#clients}`);
   }
@@ -95,7 +96,7 @@ export class Ensemble extends LiveStage {
     return RawClient.dial(world, { host: member.host.name, port: CLIENT_PORT });
   }
 
-  /** With a session. */
+  /** Returns a client with an established session. */
   async client(member = this.member(1), timeoutMs = 4 * TICK_MS): Promise<RawClient> {
     const client = await this.dial(member);
     if ((await client.greet(timeoutMs)) === null) throw new Error("the server has ended the connection");

@@ -1,4 +1,7 @@
-/** Keeps its session through faults, as a real client does: pings, gives a silent server up, and goes to the next one. */
+/**
+ * A client that keeps its session through faults, like a real client: it pings, and switches to the next server if the
+ * current one is unresponsive.
+ */
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { within } from "../../../src/platform/world/promise-timeout.js";
 import { errorOf, OPCODES, XIDS, type ConnectResponse } from "../../../src/controller/zookeeper/wire/messages.js";
@@ -27,7 +30,10 @@ export class LivingClient {
     this.world.own(this.#live(), "a client's life");
   }
 
-  /** Until it is acknowledged. A path that is there already is one whose answer was lost. */
+  /**
+   * Retries until the creation is acknowledged. If the path already exists, the response to an earlier attempt was
+   * lost.
+   */
   async create(path: string, mode: { ephemeral?: boolean } = {}): Promise<void> {
     while (this.#going && !this.expired) {
       const client = this.#client;
@@ -37,7 +43,7 @@ export class LivingClient {
     }
   }
 
-  /** Without a word, as a process that has died. */
+  /** Stops without closing the session, like a crashed process. */
   die(): void {
     this.#going = false;
     this.#client?.drop();

@@ -1,4 +1,4 @@
-/** A client that does nothing by itself, so that a test sees each message, and in which order they came. */
+/** A client with no automatic behavior, so that a test sees every message in the order of arrival. */
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { FrameSplitter } from "../../../src/protocol/wire/frame.js";
@@ -31,7 +31,7 @@ export interface Reply {
 type Write = (out: JuteWriter) => void;
 
 export class RawClient {
-  /** What came, in order: `#3` for the answer to request 3, `deleted /a` for an event. */
+  /** Received messages, in order: `#3` for the response to request 3, `deleted /a` for an event. */
   readonly log: string[] = [];
   session: ConnectResponse | null = null;
   ended = false;
@@ -57,7 +57,7 @@ export class RawClient {
     return new RawClient(await world.network.connect({ ...at, timeoutMs: 5_000 }));
   }
 
-  /** @returns null where the server has ended the connection instead */
+  /** @returns null if the server closed the connection instead of responding */
   greet(timeoutMs: number, session: ConnectResponse | null = null, lastZxidSeen = 0n): Promise<ConnectResponse | null> {
     const out = new JuteWriter();
     const { sessionId, password } = session ?? { sessionId: 0n, password: new Uint8Array(16) };
@@ -66,7 +66,7 @@ export class RawClient {
     return new Promise((resolve) => (this.#greeted = resolve));
   }
 
-  /** Null: the connection has ended before the answer. */
+  /** Resolves to null if the connection closed before the response arrived. */
   ask(opcode: number, write: Write = () => undefined, xid = this.#next++): Promise<Reply | null> {
     const out = new JuteWriter().int(xid).int(opcode);
     write(out);
@@ -125,7 +125,7 @@ export class RawClient {
     await this.answered(OPCODES.sync, (out) => out.text(path));
   }
 
-  /** As a process that has died. */
+  /** Drops the connection, like a crashed process. */
   drop(): void {
     this.connection.destroy();
   }

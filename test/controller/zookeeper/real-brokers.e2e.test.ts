@@ -1,6 +1,7 @@
 /**
- * Brokers on Apache ZooKeeper, written to all the time, while the ensemble is killed, frozen and restarted, and while a broker that lives loses its session. They come back by
- * themselves, and nothing that was acknowledged is lost, doubled or out of order.
+ * Brokers on Apache ZooKeeper receive continuous writes while the ensemble is killed, frozen and restarted, and while a
+ * running broker loses its session. The brokers recover automatically, and no acknowledged record is lost, duplicated
+ * or reordered.
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, describe, expect, test } from "vitest";
@@ -32,12 +33,15 @@ async function startAll(making: HostMaking, program: FoundZooKeeper) {
     program,
     servers: 3,
     directory: `${making.root}/zookeeper`,
-    settings: { syncLimit: 4 }, // a leader that is silent for 2 s has followers no more
+    settings: { syncLimit: 4 }, // Followers abandon a leader that is silent for 2 s.
   });
   cleanUps.push(() => ensemble.close());
   const cuts = new Cuts();
   let cluster: ProcessCluster | null = null;
-  /** Who has dialled before all nodes were ready is not known, and is not cut off: the restarts of ZooKeeper end those connections. */
+  /**
+   * Connections opened before all nodes were ready cannot be attributed to a node, so network partitions do not affect
+   * them. The ZooKeeper restarts close those connections.
+   */
   const whoDials = (port: number, toPort: number): Party => {
     const pids = new Map([...(cluster?.nodes ?? [])].map(([id, { process }]) => [process?.pid ?? 0, id]));
     const id = pids.get(processAtPort(port, pids.keys(), toPort) ?? -1);
@@ -70,7 +74,7 @@ describe("brokers on Apache ZooKeeper", async () => {
   const found = await findRealZooKeeper();
   if ("missing" in found) return test.skip(found.missing);
   test(
-    "nothing acknowledged is lost while ZooKeeper is killed, frozen and restarted, and while a broker loses its session",
+    "no acknowledged write is lost if ZooKeeper is killed, frozen or restarted, or a session expires",
     async () => {
       const making = await hostMaking();
       cleanUps.push(() => making.end());
@@ -86,11 +90,11 @@ describe("brokers on Apache ZooKeeper", async () => {
         return topics[0]?.partitions ?? [];
       }
 
-      /** Everything is in sync, and the controller can write: a topic is made. */
+      /** Checks that all replicas are in sync, and creates a topic to prove that the controller can write. */
       async function isWhole(after: string): Promise<void> {
         const topic = `after-${after.replaceAll(" ", "-")}`;
         const topics = [{ topic, numPartitions: NODES }];
-        // Refused while brokers are on their way back.
+        // Topic creation is rejected while brokers are still rejoining.
         await until(PATIENCE_MS, "a topic is made", () =>
           admin.createTopics({ topics, waitForLeaders: true }).then(
             () => true,

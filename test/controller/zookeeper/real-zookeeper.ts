@@ -1,4 +1,7 @@
-/** Apache ZooKeeper for tests: the product's own way to find and start it, and a loud line where it cannot be had. */
+/**
+ * Apache ZooKeeper for tests. It is located and started by the product's own code, and a prominent message is printed
+ * if it is unavailable.
+ */
 import { type FoundZooKeeper, findZooKeeper } from "../../../src/testing/lab/locate-zookeeper-jars.js";
 import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
 import { type HostMaking, hostMaking } from "../../platform/host/making.js";

@@ -1,4 +1,4 @@
-/** Idempotent producers that write all the time, one to each partition of a topic, and an account of what they were told. */
+/** Idempotent producers, one per partition of a topic, that write continuously and record the outcome of each send. */
 import { type Kafka, Partitioners, type Producer } from "kafkajs";
 import { check, type Sent, type Verdict } from "../../e2e/checker.js";
 import { until } from "../../e2e/cluster.js";
@@ -30,7 +30,7 @@ export class RecordLoad {
     return this.#sent.filter((one) => one.outcome === "acknowledged").length;
   }
 
-  /** More is acknowledged than now, in each partition. */
+  /** Waits until further records have been acknowledged in every partition. */
   async moves(why: string, withinMs: number): Promise<void> {
     const before = this.#perPartition();
     await until(withinMs, `writes go on ${why}`, () =>
@@ -43,12 +43,12 @@ export class RecordLoad {
     await Promise.all(this.#senders);
   }
 
-  /** Waits for nobody: a producer may try for minutes yet. */
+  /** Stops without waiting for the producers, which may keep retrying for minutes. */
   abandon(): void {
     this.stop().catch(() => undefined);
   }
 
-  /** Reads all that is there. */
+  /** Reads the whole topic and checks it against the recorded outcomes. */
   async verdict(): Promise<Verdict> {
     const admin = this.kafka.admin();
     await admin.connect();
@@ -81,7 +81,10 @@ export class RecordLoad {
     );
   }
 
-  /** A producer that has given up is of no more use, and is followed by another one. What it sent last may be there or not, and is never sent again. */
+  /**
+   * A producer that has exhausted its retries is unusable, and is replaced. Its last record may or may not be in the
+   * log, and is never resent.
+   */
   async #send(partition: number): Promise<void> {
     for (let life = 0; !this.#stopped; life++) {
       const producer = this.kafka.producer({

@@ -1,4 +1,4 @@
-/** How `kontiki zookeeper` reads the list of its ensemble. */
+/** How `kontiki zookeeper` parses the list of ensemble members. */
 import { expect, test } from "vitest";
 import { ensembleOf } from "../../../src/cli/commands/zookeeper.js";
 

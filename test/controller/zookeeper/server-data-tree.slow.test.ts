@@ -1,4 +1,4 @@
-/** The tree against a model that is as plain as can be: paths and what is there, copied whole before each transaction. */
+/** Compares the data tree with a minimal model: a map from paths to znodes, copied before each transaction. */
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import { DataTree } from "../../../src/controller/zookeeper/server/data-tree.js";
@@ -68,7 +68,7 @@ class Model {
   }
 }
 
-/** Few names, so that transactions meet. */
+/** Uses few distinct names, so that transactions conflict. */
 function drawChange(random: SeededRandom): Change {
   const depth = 1 + random.below(3);
   const path = Array.from({ length: depth }, () => `/${random.pick(["a", "b", "c"])}`).join("");

@@ -1,4 +1,7 @@
-/** Three servers of ours: what was acknowledged stays, whoever fails, and ephemeral nodes live as long as their sessions. */
+/**
+ * An ensemble of three Kontiki ZooKeeper servers: acknowledged writes survive the failure of any member, and ephemeral
+ * znodes live as long as their sessions.
+ */
 import { afterEach, expect, test } from "vitest";
 import { Ensemble, TICK_MS, type Member } from "./ensemble.js";
 import { LivingClient } from "./living-client.js";
@@ -6,7 +9,7 @@ import { LivingClient } from "./living-client.js";
 let all: Ensemble;
 afterEach(() => all.end());
 
-/** Another one than the leader. */
+/** Returns a member that is not the leader. */
 function follower(): Member {
   const found = all.up.find((member) => member.server.status().mode === "follower");
   if (found === undefined) throw new Error("nobody follows");
@@ -53,7 +56,7 @@ test("a client that moves to a lagging member never reads older state than it ha
   }
 });
 
-test("events of one member's change reach watchers at the others", async () => {
+test("a change made through one member triggers watches on the other members", async () => {
   all = await Ensemble.start(3);
   const watchers = await Promise.all(all.members.map((member) => all.client(member)));
   for (const watcher of watchers) await watcher.watch("/", "recursive");

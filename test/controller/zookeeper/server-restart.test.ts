@@ -1,4 +1,7 @@
-/** What a server of ours has acknowledged is there after any restart, with every number of its stat, whether it comes from a snapshot or from the log. */
+/**
+ * Everything that Kontiki's ZooKeeper server has acknowledged survives a restart, including every stat field, whether
+ * it is restored from a snapshot or from the log.
+ */
 import { afterEach, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import type { Stat } from "../../../src/controller/zookeeper/wire/messages.js";
@@ -8,7 +11,7 @@ import type { RawClient } from "./raw-client.js";
 let all: Ensemble;
 afterEach(() => all.end());
 
-/** Every node with its data and stat, read as a client reads them. */
+/** Reads every znode with its data and stat through a client. */
 async function dump(
   client: RawClient,
   path = "/",

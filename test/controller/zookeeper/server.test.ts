@@ -1,4 +1,4 @@
-/** A lone server of ours, as its clients see it. */
+/** A standalone Kontiki ZooKeeper server, as its clients see it. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { JuteWriter } from "../../../src/controller/zookeeper/wire/jute.js";
 import { OPCODES, writeChange, XIDS, type Change } from "../../../src/controller/zookeeper/wire/messages.js";
@@ -85,7 +85,7 @@ test("a watch event precedes any response that shows the change", async () => {
   expect(watcher.log).toEqual(["changed /w", "children /w", "created /later", "#4"]);
 });
 
-test("persistent watches fire repeatedly, and recursive watches cover all descendants without child-list events", async () => {
+test("persistent watches fire repeatedly; recursive ones cover all descendants without child-list events", async () => {
   const [one, deep, writer] = [await all.client(), await all.client(), await all.client()];
   await writer.create("/t");
   await one.watch("/t", "persistent");
@@ -160,7 +160,7 @@ test("a session survives its connection, can be resumed with its password, and e
   keep();
 });
 
-/** Pings as a living client does. @returns how to stop */
+/** Sends pings periodically, like a live client. @returns a function that stops the pings */
 function setIntervalOf(client: Awaited<ReturnType<Ensemble["client"]>>): () => void {
   let going = true;
   const ping = async () => {
@@ -204,7 +204,7 @@ test("an oversized or malformed message closes only its connection", async () =>
     new JuteWriter().int(1 << 20).bytes(),
     Buffer.from("GET / HTTP/1.1\r\n\r\n"),
     new JuteWriter().int(4).int(7).bytes(),
-    new JuteWriter().int(8).int(1).int(OPCODES.sync).bytes(), // of no path
+    new JuteWriter().int(8).int(1).int(OPCODES.sync).bytes(), // A sync request without a path.
   ]) {
     const client = await all.client();
     client.connection.write([bytes]);
@@ -221,7 +221,8 @@ test("the server reads at most a few megabytes of pending requests from a client
   const before = server.counters().bytes_received;
   host.disk.fault({ stalled: true });
   const created = Array.from({ length: 20 }, (_, i) => client.create(`/${i}`, "x".repeat(1_000_000)));
-  await all.sim.sleep(250); // a leader whose disk stalls for 500 ms steps down, and drops its clients
+  // Stay below 500 ms: after a disk stall of that length, the leader steps down and disconnects its clients.
+  await all.sim.sleep(250);
   expect(server.counters().bytes_received - before).toBeLessThan(7_000_000);
   host.disk.fault({ stalled: false });
   expect(await Promise.all(created)).toHaveLength(20);

@@ -1,4 +1,4 @@
-/** A client whose server is a tree in the same turn: for what is about nodes, and not about connections. */
+/** A client that operates directly on an in-memory tree, for tests about znodes rather than connections. */
 import type { ZkResult, ZkMultiResult, ZooKeeper } from "../../../src/controller/zookeeper/client/client.js";
 import { Counters } from "../../../src/controller/zookeeper/client/connection.js";
 import type { ZkState } from "../../../src/controller/zookeeper/client/session.js";
@@ -17,7 +17,7 @@ export class TreeClient implements ZooKeeper {
 
   constructor(readonly tree = new DataTree()) {}
 
-  /** Applied at once. */
+  /** Applies the changes synchronously. */
   now(changes: readonly Change[]): ZkMultiResult {
     const { outcome } = this.tree.transact(changes, { zxid: ++this.zxid, timeMs: 0, sessionId: this.sessionId });
     if (outcome.ok) return { ok: true, value: outcome.results, zxid: this.zxid };
@@ -75,11 +75,11 @@ export class TreeClient implements ZooKeeper {
   }
 
   onEvent(): void {
-    // nobody else changes the tree
+    // No other client changes the tree, so there are no events.
   }
 
   onState(): void {
-    // it is always connected
+    // This client is always connected.
   }
 
   close(): Promise<void> {
@@ -87,7 +87,7 @@ export class TreeClient implements ZooKeeper {
   }
 
   abandon(): void {
-    // there is nothing to let go
+    // There are no resources to release.
   }
 
   #one<T>(change: Change, take: (result: ChangeResult) => T | ZkError): Promise<ZkResult<T>> {
@@ -98,7 +98,8 @@ export class TreeClient implements ZooKeeper {
 
   #answer<T>(value: T | ZkError): Promise<ZkResult<T>> {
     return Promise.resolve(
-      typeof value === "string" ? { ok: false, error: value as ZkError } : { ok: true, value, zxid: this.zxid }, // no value is a text
+      // Successful values are never strings.
+      typeof value === "string" ? { ok: false, error: value as ZkError } : { ok: true, value, zxid: this.zxid },
     );
   }
 }

@@ -1,4 +1,7 @@
-/** Users, ACLs, quotas and brokers' settings: as an administrator, as a user with few rights, and with changes switched off. */
+/**
+ * Users, ACLs, quotas and broker settings: as an administrator, as a user with few permissions, and with changes
+ * disabled.
+ */
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { startConsole } from "../../console/server/serve.js";
@@ -8,7 +11,7 @@ import { logIn, type Stage } from "./stage.js";
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const field = (page: Page, name: string | RegExp) => page.getByRole("dialog").getByLabel(name);
 
-/** Waits for the preview with this command, applies it, and closes the dialog. */
+/** Waits for the preview that shows this command, applies it, and closes the dialog. */
 async function confirm(page: Page, action: string, command: string): Promise<void> {
   const dialog = page.getByRole("dialog");
   await textOf(dialog.locator(".command code")).toContain(command);
@@ -18,7 +21,7 @@ async function confirm(page: Page, action: string, command: string): Promise<voi
 }
 
 export function accessTests(stage: Stage): void {
-  test("a user is added by keyboard, is told what she may not do, is warned of a lock-out, and is deleted", async () => {
+  test("a user is added by keyboard, sees permission errors, is warned of a lock-out, and is deleted", async () => {
     const page = await stage.open("#/access");
     await button(page, "Add user").press("Enter");
     await page.getByRole("dialog").locator("input:focus").waitFor();
@@ -72,7 +75,7 @@ export function accessTests(stage: Stage): void {
     await textOf(page.locator(".empty")).toBe("No users yet");
   });
 
-  test("quotas and a broker's settings are typed with units, and are only shown where changes are off", async () => {
+  test("quotas and broker settings are entered with units, and are read-only if changes are disabled", async () => {
     const page = await stage.open("#/access/quotas");
     await button(page, "Set quotas").click();
     await page.getByRole("textbox", { name: "User" }).fill("shop");

@@ -1,18 +1,18 @@
-/** The machine's Chromium, driven by playwright-core, which has no browser of its own. */
+/** The Chromium installed on this machine, driven by playwright-core, which does not bundle a browser. */
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { type Browser, chromium } from "playwright-core";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome"] as const;
 
-/** Null where there is none. */
+/** Null if Chromium is not installed. */
 export const CHROMIUM =
   (process.env["PATH"] ?? "")
     .split(delimiter)
     .flatMap((folder) => NAMES.map((name) => join(folder, name)))
     .find((path) => existsSync(path)) ?? null;
 
-/** It reaches loopback and nothing else: no updates, no sync, and no name resolves. */
+/** The browser can reach only loopback: updates, sync and name resolution are disabled. */
 export function launchBrowser(): Promise<Browser> {
   if (CHROMIUM === null) throw new Error("there is no chromium on PATH");
   return chromium.launch({

@@ -1,4 +1,7 @@
-/** Changes to topics, records and dead letters: in the browser, as a user who may not make them, and by the commands that they show. */
+/**
+ * Changes to topics, records and dead letters: made in the browser, attempted by an unauthorized user, and made with
+ * the commands that the previews show.
+ */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -17,7 +20,7 @@ const MAIN = join(__dirname, "../../../dist/main.js");
 const button = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true });
 const dialogOf = (page: Page) => page.getByRole("dialog");
 
-/** As a user who pastes it into a shell. */
+/** Runs a command as if a user had pasted it into a shell. */
 const paste = (command: string) =>
   promisify(execFile)("bash", ["-c", `kontiki() { "$0" "${MAIN}" "$@"; }; ${command}`, process.execPath], {
     maxBuffer: 8 << 20,
@@ -34,7 +37,8 @@ async function confirm(page: Page, action: string): Promise<void> {
 }
 
 export function changeTests(stage: Stage): void {
-  // A client of kafkajs asks for each topic that it has ever used, and fails once that is deleted. So each use has a new one.
+  // A kafkajs client requests metadata for every topic that it has ever used, and fails once one of them is deleted. So
+  // each use gets a new client.
   const using = async <Client extends Admin | Producer, T>(client: Client, use: (client: Client) => Promise<T>) => {
     await client.connect();
     return use(client).finally(() => client.disconnect());
@@ -94,7 +98,7 @@ export function changeTests(stage: Stage): void {
     await confirm(page, "Delete records");
     expect(await offsetsOf("scratch")).toEqual(["2-3", "0-0"]);
 
-    // By keyboard alone. The focus is back on the button of the last dialog.
+    // Uses only the keyboard. The focus has returned to the button that opened the last dialog.
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
     };
@@ -109,7 +113,7 @@ export function changeTests(stage: Stage): void {
     await expect.poll(() => stage.admin.listTopics(), SOON).not.toContain("scratch");
   });
 
-  test("a record is produced from text and hex, and a shown one again, byte for byte", async () => {
+  test("a record is produced from text and hex, and a displayed record is produced again byte for byte", async () => {
     const large = Buffer.from(Array.from({ length: 700_000 }, (_, i) => (i * 31) % 256));
     const headers = { many: ["1", "2"], raw: Buffer.from([0xff, 0]) };
     await create("typed", [
@@ -144,7 +148,7 @@ export function changeTests(stage: Stage): void {
     expect(again).toEqual([first, second]);
   });
 
-  test("dead letters are listed and put back", async () => {
+  test("dead letters are listed and requeued", async () => {
     await create("parcels", [{ value: "lost" }]);
     const configEntries = [{ name: "errors.deadletterqueue.group.enable", value: "true" }];
     await stage.admin.createTopics({ topics: [{ topic: "dlq.parcels", replicationFactor: 1, configEntries }] });
@@ -166,7 +170,7 @@ export function changeTests(stage: Stage): void {
     const command = await dialogOf(page).locator(".command code").innerText();
     await confirm(page, "Redrive");
 
-    // It fails again, and now the command puts it back, at the listener that needs no login.
+    // The job fails again. This time the CLI command requeues it, through the listener without authentication.
     await expect.poll(() => offsetsOf("dlq.parcels"), SOON).toEqual(["0-2"]);
     await paste(command.replace(/(?<=--bootstrap )\S+/, stage.cluster.brokers.join()));
     await expect.poll(() => done, SOON).toEqual([2]);
@@ -178,7 +182,6 @@ export function changeTests(stage: Stage): void {
 
   const text = (typed: string) => ({ as: "text", text: typed }) as const;
   const NASTY = `it's "$HOME" \`id\` \\n %s !! -- --bootstrap\n\u001b\u007fé`;
-  /** A form for each change. */
   const formsOf = (topic: string): Partial<Changes> => ({
     "configure-topic": { topic, name: "retention.bytes", value: "1 GiB" },
     "add-partitions": { topic, partitions: "2" },
@@ -211,7 +214,7 @@ export function changeTests(stage: Stage): void {
     };
     const [byPage, byCommand] = await Promise.all([
       make("by-page", (name, form, { plan }) => post(name, { ...form, plan })),
-      // Without a terminal, emptying needs --yes in place of its question.
+      // Without a terminal, emptying a topic requires --yes instead of the confirmation prompt.
       make("-by-command", (_name, _form, { command }) => paste(command.replace("topics empty", "$& --yes"))),
     ]);
     const produced = { key: NASTY, value: null, headers: [{ key: NASTY, value: { base64: "/wA=" } }] };
@@ -221,7 +224,7 @@ export function changeTests(stage: Stage): void {
     expect(JSON.stringify(server.log)).not.toMatch(/HOME|ff00/);
   });
 
-  test("a user who may only read is refused each change, with the right that it needs", async () => {
+  test("each change by a read-only user is rejected with the name of the required permission", async () => {
     await create("guarded", [{ value: "a" }, { value: "b" }]);
     await stage.command("acls", "add", "--allow", "alice", "--topic", "guarded", "--operation", "read");
     const [page, admin] = [await stage.visit("#/topics/guarded"), await stage.open()];
@@ -276,7 +279,7 @@ export function changeTests(stage: Stage): void {
     await textOf(page.locator(".record-value")).toMatch(/schema \d+ {"cents":2}[^]*schema \d+ {"cents":1}/);
   });
 
-  test("offsets and a group are deleted, but not by a user who may only read, who adds no schema either", async () => {
+  test("offsets and a group can be deleted, but a read-only user can neither delete them nor add a schema", async () => {
     await stage.command("groups", "reset", "former", "--topic", "guarded", "--topic", "takings", "--to", "1", "--yes");
     await stage.command("acls", "add", "--allow", "alice", "--group", "former", "--operation", "read");
     const [page, alice] = [await stage.open("#/groups/former"), new Browser(stage.url())];
@@ -302,7 +305,7 @@ export function changeTests(stage: Stage): void {
     expect((await alice.get("/api/group?name=former")).status).toBe(404);
   });
 
-  test("with the switch off these changes have no buttons, and the server refuses them", async () => {
+  test("with changes disabled, the buttons are hidden and the server rejects the requests", async () => {
     const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
     stage.atEnd(close);
     const page = await stage.visit(`${url}/#/topics/guarded/records`);

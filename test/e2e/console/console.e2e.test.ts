@@ -1,4 +1,7 @@
-/** The console in a real browser. All of it is one file, so that one browser and one cluster serve it; the tests stand in files by subject. */
+/**
+ * The console in a real browser. All tests run from this file, so that they share one browser and one cluster. They are
+ * defined in separate files by subject.
+ */
 import { accessTests } from "./access.js";
 import { changeTests } from "./changes.js";
 import { faultTests } from "./faults.js";
@@ -18,7 +21,7 @@ browserSuite(
   schemaTests,
   changeTests,
   accessTests,
-  // Last, since they kill nodes.
+  // These tests run last, because they kill nodes.
   quorumTests,
   faultTests,
 );

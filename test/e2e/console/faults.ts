@@ -1,10 +1,10 @@
-/** A node is killed under two open pages: one of another node's console, and one of its own. */
+/** A node is killed while two pages are open: one served by that node's console, and one by another node's. */
 import { expect, test } from "vitest";
 import { link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
 import { logIn, type Stage } from "./stage.js";
 
 export function faultTests(stage: Stage): void {
-  test("a killed node: one click says why partition 3 has no leader, and its own page says that it is away", async () => {
+  test("after a node is killed, one click shows why a partition is leaderless, and its own console warns", async () => {
     const replicaAssignment = [1, 3, 1, 2].map((node, partition) => ({ partition, replicas: [node] }));
     const configEntries = [{ name: "min.insync.replicas", value: "1" }];
     const copied = { topic: "copied", numPartitions: 2, replicationFactor: 3 };
@@ -39,7 +39,7 @@ export function faultTests(stage: Stage): void {
     await rowsOf(page, "Partitions").toContainEqual(row("3", expect.stringMatching(/^offline .*Why\?$/), "none"));
     await stage.checkAccess(page);
 
-    // Its sessions have died with it. After the login the page is where it was.
+    // The node's console sessions were lost when it was killed. After a new login, the page returns to the same view.
     stage.cluster.launch(2);
     await logIn(served, "admin");
     await rowsOf(served, "Partitions").toContainEqual(row("3", "healthy", "2"));

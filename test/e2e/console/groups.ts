@@ -1,4 +1,4 @@
-/** Groups: which lags most and why, members, rebalances, and what a share group holds. */
+/** Group pages: which group lags most and why, members, rebalances, and a share group's in-flight records. */
 import { Kafka, logLevel } from "kafkajs";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
@@ -60,7 +60,7 @@ export function groupTests(stage: Stage): void {
     await stage.admin.deleteGroups([RAW]);
   });
 
-  test("a group shows what its members hold, whom its rebalance waits for, and what caused it", async () => {
+  test("a group shows its members' assignments, which member a rebalance waits for, and its cause", async () => {
     const [busy, mayGoOn] = [deferred(), deferred()];
     const join = async (clientId: string) => {
       const kafka = new Kafka({ clientId, brokers: stage.cluster.brokers, logLevel: logLevel.NOTHING });
@@ -96,7 +96,7 @@ export function groupTests(stage: Stage): void {
     expect(await page.locator("#markup").count()).toBe(0);
   });
 
-  test("a share group shows what is held, and how often it has failed", async () => {
+  test("a share group shows its in-flight records and their failed deliveries", async () => {
     await fill("mails", 1);
     const queue = openQueue({ brokers: stage.cluster.brokers, group: "mailers", from: "earliest", clientId: "mailer" });
     onTestFinished(() => queue.close());

@@ -1,4 +1,4 @@
-/** The pictures of the quorum: of the live cluster, and of a recorded simulation. */
+/** The quorum diagrams, for the live cluster and for a recorded simulation. */
 import { once } from "node:events";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
@@ -7,7 +7,7 @@ import type { Stage } from "./stage.js";
 
 const WAIT = { timeout: 30_000 };
 
-/** What a screen reader is told of the picture in that card. */
+/** The screen reader text of the diagram in the given card. */
 const said = (page: Page, card: string) => async () =>
   (await page.locator(".card", { hasText: card }).getByRole("img").getAttribute("aria-label")) ?? "";
 
@@ -47,7 +47,7 @@ export function quorumTests(stage: Stage): void {
     await page.getByLabel("Speed").selectOption("10 times faster");
     await page.getByRole("button", { name: "Play" }).click();
     await expect.poll(() => caption.innerText(), WAIT).not.toBe(captions.at(-1));
-    await page.getByRole("button", { name: "Play" }).waitFor(); // at the end
+    await page.getByRole("button", { name: "Play" }).waitFor(); // The Play button reappears when playback ends.
     expect(parseFloat(await time.innerText())).toBeGreaterThan(14);
     await page.getByRole("slider").fill("1000");
     await expect.poll(() => time.innerText(), WAIT).toBe("1.000 s");
@@ -57,7 +57,7 @@ export function quorumTests(stage: Stage): void {
     expect(await once(command, "exit")).toEqual([0, null]);
   });
 
-  test("the quorum's page sees an election after the leader is killed", async () => {
+  test("the quorum page shows an election after the leader is killed", async () => {
     const roles = (page: Page) => said(page, "Roles and votes");
     const first = await stage.open("#/quorum");
     await expect.poll(roles(first), WAIT).toMatch(/^Node \d leads/);

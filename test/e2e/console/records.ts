@@ -34,7 +34,7 @@ export function recordsTests(stage: Stage): void {
     await send(topic, messages);
   };
 
-  test("markup in a record stays text, bytes are shown as such, and the download has all of it", async () => {
+  test("markup in a record is shown as text, binary data as bytes, and the download is complete", async () => {
     const binary = Buffer.from([0, 0, 0, 0, 7, 0xff, 0xfe, 0x41, 0x42]);
     await create("contents", 1, [
       { key: "large", value: "x".repeat(300_000) },
@@ -72,7 +72,7 @@ export function recordsTests(stage: Stage): void {
     expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-decode", "--no-follow"));
   });
 
-  test("Latin-1 and FIX are text, bytes can be a number, and large JSON is laid out", async () => {
+  test("Latin-1 and FIX are shown as text, bytes can be shown as a number, and large JSON is formatted", async () => {
     const long = Buffer.from("0020000000000001", "hex");
     const items = Array.from({ length: 19_000 }, (_, id) => ({ id, name: `item ${id}`, ok: true }));
     await create("forms", 1, [
@@ -105,7 +105,7 @@ export function recordsTests(stage: Stage): void {
     await expect.poll(() => valuesOf(page), PATIENT).toEqual(["Grüße aus Köln"]);
   });
 
-  test("the last record of a key is found in any partition; pages turn; new records arrive", async () => {
+  test("the last record of a key is found in any partition, paging works, and new records appear", async () => {
     const startMs = Date.now() - 60_000;
     const messages = Array.from({ length: 120 }, (_, i) => {
       return {
@@ -196,7 +196,7 @@ export function recordsTests(stage: Stage): void {
     await cells().toEqual(["9007199254740996", "t6", "9007199254740993", "t3"]);
   });
 
-  test("the list and Filter share a labelled zone, doubts are counted, and short columns are whole", async () => {
+  test("list and filter use one labelled time zone, filter errors are counted, and short columns fit", async () => {
     const order = { status: "FAILED", total: 105.5, city: "Berlin", paid: false, note: "call first ".repeat(9) };
     const timestamp = String(Date.parse("2026-07-01T10:00:00Z"));
     const values = [JSON.stringify({ ...order, customer: "ada@example.com" }), "{oops", "{oops"];
@@ -228,7 +228,7 @@ export function recordsTests(stage: Stage): void {
     expect((await rowsOf(page).first().boundingBox())?.y, "the first record on a phone").toBeLessThan(620);
   });
 
-  test("a long search shows how far it is, stops, and goes on", async () => {
+  test("a long search shows its progress, and can be stopped and resumed", async () => {
     await create(
       "haystack",
       1,
@@ -237,7 +237,7 @@ export function recordsTests(stage: Stage): void {
     const page = await stage.open("#/topics/haystack/records");
     await rowsOf(page).first().waitFor();
     let steps = 0;
-    // The first step ends early, and the second never: as in a large topic.
+    // Simulates a large topic: the first request returns a partial result, and the second never completes.
     await page.route("**/api/records", async (route) => {
       if (++steps === 2) return;
       await route.continue({ postData: { ...(route.request().postDataJSON() as object), most: steps === 1 ? 1 : 50 } });
@@ -252,7 +252,7 @@ export function recordsTests(stage: Stage): void {
     expect(await valuesOf(page)).toEqual(["needle", "needle"]);
   });
 
-  test("a user who may describe a topic, but not read it, is told so", async () => {
+  test("a user who may describe a topic but not read it sees a permission error", async () => {
     await create("sealed", 1, [{ value: "secret" }]);
     const rule = {
       ...{
@@ -322,10 +322,10 @@ export function recordsTests(stage: Stage): void {
     await button(dialog, "Move").click();
     await button(dialog, "Close").click();
     await expect.poll(replicas, PATIENT).toEqual([to]);
-    await stage.admin.deleteGroups(["makers"]); // or it would lag in later tests
+    await stage.admin.deleteGroups(["makers"]); // Otherwise this group would show lag in later tests.
   });
 
-  test("where changes are switched off there is no button for them, and records are still shown", async () => {
+  test("with changes disabled, their buttons are hidden, and records are still shown", async () => {
     await create("fixed", 1, [{ value: "still here" }]);
     const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
     stage.atEnd(close);

@@ -1,4 +1,4 @@
-/** The schema registry's subjects, and records through their schemas. */
+/** Schema registry subjects, and records decoded with their schemas. */
 import { expect, test } from "vitest";
 import { link, row, rowsOf, SOON, textOf } from "./seen.js";
 import { logIn, type Stage } from "./stage.js";
@@ -24,7 +24,7 @@ export function schemaTests(stage: Stage): void {
   const framed = (id: number, hex: string) => Buffer.from(`00${id.toString(16).padStart(8, "0")}${hex}`, "hex");
   let id = 0;
 
-  test("an empty registry, and one that is off, say what to do", async () => {
+  test("an empty or disabled registry shows what to do next", async () => {
     const page = await stage.open("#/schemas");
     await textOf(page.locator(".empty")).toMatch(/No subjects[^]*kontiki schemas add/);
     await page.route("**/api/subjects*", (route) => route.fulfill({ json: { subjects: null } }));
@@ -33,7 +33,7 @@ export function schemaTests(stage: Stage): void {
     await stage.checkAccess(page);
   });
 
-  test("subjects are searched, and two versions are compared in signs and words", async () => {
+  test("subjects are searched, and the diff of two versions labels added and removed lines", async () => {
     await register(ODD_NAME, CUSTOMER);
     id = await register("crates-value", crate(',{"name":"gone","type":"null"}'), REFERENCES);
     const newer = await register("crates-value", crate(`,{"name":"n","type":"long","default":${LONG}}`), REFERENCES);
@@ -89,7 +89,7 @@ export function schemaTests(stage: Stage): void {
     await textOf(value.locator("pre")).toContain("82 80 80");
   });
 
-  test("a user sees no schema of other topics, also after another user has read it", async () => {
+  test("a user cannot see schemas of other topics, even after another user has read them", async () => {
     await stage.admin.createTopics({ topics: [{ topic: "copies", numPartitions: 1 }] });
     await stage.producer.send({ topic: "copies", messages: [{ value: framed(id, "02" + "04416c") }] });
     await stage.command("acls", "add", "--allow", "alice", "--consumer", "--topic", "copies", "--group", "copies");
@@ -105,7 +105,7 @@ export function schemaTests(stage: Stage): void {
     expect(await page.content()).not.toContain("serial");
   });
 
-  test("a huge schema is drawn in part", async () => {
+  test("a huge schema is only partly rendered", async () => {
     const wide = (type: string) => {
       const fields = Array.from({ length: 10_000 }, (_, i) => ({ name: `f${i}`, type }));
       return JSON.stringify({ type: "record", name: "Wide", fields });

@@ -1,11 +1,11 @@
 /**
- * The pictures of docs/operate/console.md, and how soon the first page is shown:
+ * Takes the screenshots for docs/operate/console.md, and measures how soon the first page is shown:
  *
  *   npm run screenshots               after five minutes of traffic, so that the charts are full
- *   MINUTES=0 npm run screenshots     at once; OUT=FOLDER leaves those in docs/ alone
+ *   MINUTES=0 npm run screenshots     immediately; OUT=DIR leaves the files in docs/ unchanged
  *   npm run screenshots -- -t time    only the measurement
  *
- * Where pngquant is installed, it makes the files a third as large.
+ * If pngquant is installed, it shrinks the files to a third of their size.
  */
 import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => stage.close());
 
-/** From the navigation of a browser with an empty cache until the sentence is in the page. */
+/** Measures the time from navigation with an empty cache until the page shows its summary sentence. */
 test("time", async () => {
   const tookMs: number[] = [];
   for (let i = 0; i < 9; i++) {
@@ -82,7 +82,7 @@ test("screenshots", async () => {
   expect(await stage.closePages()).toEqual([]);
 });
 
-/** At a leader that is cut off, beside the new one. */
+/** Captures the moment when the isolated old leader and the new leader both exist. */
 async function player(): Promise<void> {
   const command = stage.cluster.terminal("simulate", "--watch");
   stage.atEnd(() => Promise.resolve(command.kill("SIGKILL")));
@@ -100,7 +100,7 @@ async function shoot(name: string, address: string, ready: string, width = WIDTH
   await save(name, await stage.open(address), ready, width);
 }
 
-/** @param ready a selector */
+/** @param ready the selector of an element that appears when the page is ready */
 async function save(name: string, page: Page, ready: string, width = WIDTH, heightMax = HEIGHT_MAX): Promise<void> {
   await page.setViewportSize({ width, height: 400 });
   await page.locator(ready).first().waitFor();

@@ -1,8 +1,8 @@
-/** What a page shows, as tests wait for it: by roles and names, as a screen reader finds it. */
+/** Helpers that wait for page content. They find elements by role and name, as a screen reader does. */
 import type { Locator, Page } from "playwright-core";
 import { expect } from "vitest";
 
-/** For `expect.poll`: the page polls too. */
+/** Options for `expect.poll`. The timeout allows for the page's own polling interval. */
 export const SOON = { timeout: 45_000, interval: 100 };
 
 /** Waits until the cells of a table match. */
@@ -14,7 +14,7 @@ export const rowsOf = (page: Page, table: string) =>
 
 export const textOf = (locator: Locator) => expect.poll(async () => (await locator.allInnerTexts()).join("\n"), SOON);
 
-/** The sentence at the top of a view. */
+/** The summary sentence at the top of a view. */
 export const sentenceOf = (page: Page) => textOf(page.locator(".sentence").first());
 
 export const focusOf = (page: Page) => textOf(page.locator(":focus"));

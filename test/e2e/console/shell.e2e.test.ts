@@ -1,4 +1,6 @@
-/** The gate's part of console.e2e.test.ts: the page loads, is accessible, and enforces permissions. */
+/**
+ * The subset of console.e2e.test.ts that runs in the CI gate: the page loads, is accessible, and enforces permissions.
+ */
 import { shellTests } from "./shell.js";
 import { browserSuite } from "./suite.js";
 

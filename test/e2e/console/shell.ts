@@ -1,4 +1,4 @@
-/** What all views share: size, policy, keyboard, polling, logins. */
+/** Behavior common to all views: page size, content security policy, keyboard use, polling and authentication. */
 import type { Response } from "playwright-core";
 import { expect, test } from "vitest";
 import { startConsole } from "../../console/server/serve.js";
@@ -31,11 +31,12 @@ export function shellTests(stage: Stage): void {
     await expect.poll(() => page.title(), SOON).toBe(`${name} · Topics · Kontiki`);
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
     await page.setViewportSize({ width: 1200, height: 800 });
-    expect((await page.locator("header").first().boundingBox())?.height).toBeLessThan(60); // one row
+    // The header fits in one row.
+    expect((await page.locator("header").first().boundingBox())?.height).toBeLessThan(60);
     await stage.checkAccess(page);
   });
 
-  test("without logins it opens at once, weighs less than 100 kB, asks nothing while hidden, and notices silence", async () => {
+  test("with no login required it opens directly, is under 100 kB, pauses while hidden, and detects a hang", async () => {
     const server = await startConsole(stage.cluster.brokers);
     stage.atEnd(() => server.close());
     const page = await stage.visit(`${server.url}/LICENSE.txt`);
@@ -50,7 +51,7 @@ export function shellTests(stage: Stage): void {
     expect(bytes).toBeGreaterThan(10_000);
     expect(bytes).toBeLessThan(100_000);
 
-    // A browser without a window hides no page by itself.
+    // A headless browser never hides a page on its own.
     const hide = (hidden: boolean) =>
       page.evaluate(`Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
         document.dispatchEvent(new Event("visibilitychange"))`);
@@ -62,13 +63,13 @@ export function shellTests(stage: Stage): void {
     await hide(false);
     await expect.poll(() => page.evaluate("asked"), SOON).toBeGreaterThan(0);
 
-    // As from a frozen node: no request is answered, and none fails.
+    // Simulates a frozen node: requests neither complete nor fail.
     await page.route("**/api/**", () => undefined);
     const alertLater = async () => (await page.clock.runFor(3_000), page.getByRole("alert").innerText());
     await expect.poll(alertLater, SOON).toMatch(/does not respond/);
   });
 
-  test("a login that may see one topic sees no other, and nothing after logging out", async () => {
+  test("a user who may see one topic sees no other, and nothing after logging out", async () => {
     await stage.admin.createTopics({ topics: [{ topic: "hers" }, { topic: "salaries" }] });
     await stage.producer.send({ topic: "hers", messages: [{ value: "for alice" }] });
     await stage.command("acls", "add", "--allow", "alice", "--consumer", "--topic", "hers", "--group", "hers");

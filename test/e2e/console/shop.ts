@@ -1,4 +1,7 @@
-/** The traffic of a small shop, for pictures: orders with a slow reader, page views with a quick one, and a queue of mails. */
+/**
+ * Simulated traffic of a small shop, for screenshots: orders with a slow consumer, page views with a fast consumer, and
+ * a mail queue.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { CompressionTypes, Kafka, logLevel, type Message } from "kafkajs";
 import { openQueue } from "../../../src/queue.js";
@@ -111,7 +114,8 @@ function produce(stage: Stage): void {
           ? [{ topic: "mails", messages: some(1, (n) => record(city(n), { order: 48_000 + n })) }]
           : []),
       ];
-      await stage.producer.sendBatch({ topicMessages, compression: CompressionTypes.GZIP }).catch(() => undefined); // a node is killed later
+      // Send errors are expected, because a node is killed later.
+      await stage.producer.sendBatch({ topicMessages, compression: CompressionTypes.GZIP }).catch(() => undefined);
       await sleep(TICK_MS);
     }
   };
@@ -119,7 +123,11 @@ function produce(stage: Stage): void {
   stage.atEnd(() => ((isOpen = false), done));
 }
 
-/** It ends with the process: kafkajs can spin for ever if it disconnects after a broker was lost. @returns what makes it leave */
+/**
+ * The consumer normally runs until the process exits, because kafkajs can spin forever if it disconnects after losing a
+ * broker.
+ * @returns a function that makes the consumer leave its group
+ */
 async function consume(stage: Stage, groupId: string, clientId: string, topic: string, eachMs: number) {
   const kafka = new Kafka({ clientId, brokers: stage.cluster.brokers, logLevel: logLevel.NOTHING });
   const consumer = kafka.consumer({

@@ -1,6 +1,6 @@
 /**
- * One browser and one cluster of three real nodes, each with a console that asks for a login.
- * Every page is watched: a request to another origin, a violation of the page's policy or an error in it fails the test.
+ * One browser and one cluster of three real nodes, each with a console that requires a login. Every page is monitored:
+ * a cross-origin request, a content security policy violation or a page error fails the test.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
@@ -17,7 +17,7 @@ const DESK = { width: 1200, height: 800 };
 const PHONE = { width: 360, height: 740 };
 
 export class Stage {
-  // All are there once `start` has resolved.
+  // These fields are set once `start` has resolved.
   cluster!: ProcessCluster;
   kafka!: Kafka;
   admin!: Admin;
@@ -26,7 +26,7 @@ export class Stage {
   registry!: string;
   #browser!: Browser;
   #consolePorts: readonly number[] = [];
-  /** By process: its sessions end with it. */
+  /** Keyed by node process, because console sessions end with the process. */
   #logins = new Map<object, Promise<Cookie[]>>();
   #contexts: BrowserContext[] = [];
   #complaints: string[] = [];
@@ -56,7 +56,7 @@ export class Stage {
     this.#closers.push(close);
   }
 
-  /** A client may wait for ever for a node that was killed: nodes and browser end nonetheless. */
+  /** A client may wait forever for a killed node. The nodes and the browser are shut down regardless. */
   async close(): Promise<void> {
     const clients = Promise.allSettled(this.#closers.splice(0).map((close) => close()));
     await Promise.race([clients, sleep(CLOSE_MS, undefined, { ref: false })]);
@@ -67,7 +67,10 @@ export class Stage {
     return `http://127.0.0.1:${this.#consolePorts[node - 1]}`;
   }
 
-  /** Logged in as admin, who may do everything, if the console is one of the nodes'. @param address a fragment on node 1, or a whole address */
+  /**
+   * Opens a page. On a node's console, it is logged in as admin, who has all permissions.
+   * @param address a URL fragment on node 1, or a full URL
+   */
   async open(address = "", options: BrowserContextOptions = {}): Promise<Page> {
     const { origin, port } = new URL(address, this.url());
     const node = this.cluster.nodes.get(this.#consolePorts.indexOf(Number(port)) + 1);
@@ -86,7 +89,7 @@ export class Stage {
     return cookies;
   }
 
-  /** As a new visitor, without cookies or cache. */
+  /** Opens a page as a new visitor, without cookies or cache. */
   async visit(address = "", options: BrowserContextOptions = {}): Promise<Page> {
     const url = new URL(address, this.url());
     const context = await this.#browser.newContext({ viewport: DESK, timezoneId: "UTC", ...options });
@@ -107,13 +110,13 @@ export class Stage {
     return page;
   }
 
-  /** Closes all pages. @returns what they did wrong */
+  /** Closes all pages. @returns the violations and errors recorded on them */
   async closePages(): Promise<readonly string[]> {
     await Promise.all(this.#contexts.splice(0).map((context) => context.close()));
     return this.#complaints.splice(0);
   }
 
-  /** As the page is now: axe finds nothing in light or dark, and it fits a phone. */
+  /** Checks the current page: axe finds no violations in light or dark mode, and the page fits a phone screen. */
   async checkAccess(page: Page): Promise<void> {
     if ((await page.evaluate("typeof axe")) === "undefined") await page.evaluate(axe.source);
     const violations = (options: axe.RunOptions) =>
@@ -132,7 +135,7 @@ export class Stage {
     await page.setViewportSize(DESK);
   }
 
-  /** A command that has to succeed. */
+  /** Runs a CLI command that must succeed. */
   async command(...words: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await this.cluster.command(...words);
     if (code !== 0) throw new Error(`kontiki ${words.join(" ")} ended with ${code}: ${stderr}`);
@@ -146,7 +149,10 @@ export async function logIn(page: Page, user: string, password = `${user}-secret
   await page.keyboard.press("Enter");
 }
 
-/** Admin and clients without a login may do everything, alice what rules allow her. @param ports three for consoles, three for logins, three for the registry */
+/**
+ * Admin and unauthenticated clients have all permissions, and alice has only what ACLs grant her.
+ * @param ports three for consoles, three for authenticated listeners, three for the schema registry
+ */
 function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
   const common = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",

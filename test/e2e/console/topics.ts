@@ -21,7 +21,7 @@ export function topicTests(stage: Stage): void {
     await page.getByRole("button", { name: "Topic", exact: true }).press("Enter");
     await rowsOf(page, "Topics").toEqual([row(LONGEST), row("long.ago")]);
 
-    // A new row comes by a poll, which leaves focus and selection where they are.
+    // A poll adds a new row without changing the focus or the selection.
     await link(page, LONGEST).focus();
     await page.evaluate("getSelection().selectAllChildren(document.activeElement)");
     await stage.admin.createTopics({ topics: [{ topic: "long.z" }] });
@@ -38,7 +38,7 @@ export function topicTests(stage: Stage): void {
     await rowsOf(page, "Partitions").toEqual([row("0", "healthy")]);
   });
 
-  test("a topic shows its partitions by pages, its traffic, and where its settings come from", async () => {
+  test("a topic shows its partitions in pages, its traffic, and the source of each setting", async () => {
     const configEntries = [{ name: "retention.ms", value: "259200000" }];
     await stage.admin.createTopics({
       topics: [{ topic: "wide", numPartitions: 52, replicationFactor: 2, configEntries }],
@@ -74,7 +74,7 @@ export function topicTests(stage: Stage): void {
     await stage.checkAccess(page);
   });
 
-  test("addresses that lead nowhere say so", async () => {
+  test("a URL of something that does not exist shows an error", async () => {
     const page = await stage.open("#/topics/no-such%zz");
     await textOf(page.getByRole("alert")).toMatch(/no-such%zz/);
     await page.goto(`${stage.url()}/#/topics/wide/partitions/99`);

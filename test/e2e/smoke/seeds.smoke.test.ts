@@ -1,4 +1,6 @@
-/** A short run of the whole cluster in the simulator. `.ci/run` plays many more, by test/harness/swarm/run.mjs. */
+/**
+ * A short run of the whole cluster in the simulator. `.ci/run` runs many more seeds through test/harness/swarm/run.mjs.
+ */
 import { test } from "vitest";
 import { expectGuaranteesUnderFaults } from "../../testing/simulator/short-run.js";
 

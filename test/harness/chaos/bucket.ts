@@ -10,7 +10,7 @@ const PORT = 9000;
 
 export type Harm = "throttle" | "lose-response" | "corrupt";
 
-/** @returns the path of the server's program */
+/** @returns the path of the server's executable */
 export function installServer(name: string): string {
   const words = ["test/harness/foreign/s3.sh", name, "install"];
   const printed = spawnSync("bash", words, { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] }).stdout.trim();
@@ -44,7 +44,8 @@ export class Bucket {
     private readonly folder: string,
     inNamespaces: boolean,
   ) {
-    this.#host = addressOf(254, inNamespaces); // the bridge, so a node that loses its clients also loses the bucket
+    // This is the bridge's address, so a node that is isolated from its clients also loses the bucket.
+    this.#host = addressOf(254, inNamespaces);
     this.environment = nodeEnvironmentFor(`${this.#host}:${PORT}`);
   }
 
@@ -66,7 +67,7 @@ export class Bucket {
     if (harm !== null && harm !== "corrupt") this.harmed++;
     const bodyOf = async (message: http.IncomingMessage) => {
       const body = await buffer(message);
-      // A listing has no checksum, and relies on TCP and TLS.
+      // Listings are not corrupted, because they have no checksum and rely on TCP and TLS.
       if (harm !== "corrupt" || body.length === 0 || path.includes("?") || (message.statusCode ?? 0) >= 300)
         return body;
       this.harmed++;

@@ -1,6 +1,6 @@
 /**
- * The simulator's clients on real connections, and its oracle over what they see. Each client has a World of its own, so that it can die and come back with
- * nothing of what it knew.
+ * Runs the simulator's clients on real connections, and checks what they observe with the simulator's oracle. Each
+ * client has its own World, so that it can crash and restart without any of its state.
  */
 import { NO_RPC } from "../../../src/platform/host/rpc/no-rpc.js";
 import { openLog } from "../../../src/platform/host/logging/logger.js";
@@ -57,7 +57,7 @@ const producer = (
   ...more,
 });
 
-/** About 10,000 records a second when all is well. */
+/** About 10,000 records per second on a healthy cluster. */
 const CLIENTS: readonly ClientPlan[] = [
   producer("p1", "ledger", {}),
   producer("p2", "ledger", { codec: "lz4", recordBytes: 100 }),
@@ -100,7 +100,7 @@ const CLIENTS: readonly ClientPlan[] = [
   },
 ];
 
-/** All topics are durable, none forgets, and the run is shorter than anything expires. */
+/** All topics are durable, none has retention or compaction, and nothing expires within a run. */
 const TERMS: Allowances = {
   mayLose: () => false,
   hasRetention: (_: Partition) => false,
@@ -120,7 +120,7 @@ const TIERED = {
 const REPLAY_MS = 20_000;
 
 const COME_BACK_MS = 1_500;
-/** Readers keep up with all that is written. */
+/** These settings let readers keep up with the writers. */
 const KEEP_UP = { maxBytes: 1_000_000, pauseMs: 50 };
 
 interface Client {
@@ -178,7 +178,7 @@ export class Clients {
     return new StandaloneConsumer(body, plan, { maxBytes: 200_000, pauseMs: 300 });
   }
 
-  /** Nothing new is begun. */
+  /** Stops starting new operations. */
   stop(): void {
     this.#context.stopping = true;
   }
@@ -188,7 +188,7 @@ export class Clients {
     return this.#clients.flatMap(({ name, actor }) => (actor?.pending == null ? [] : `${name}: ${actor.pending}`));
   }
 
-  /** To be called when nothing is pending. It is pending itself until it is done. */
+  /** Call only when nothing is pending. The final read itself counts as pending until it completes. */
   finalRead(): void {
     const own = CLIENTS.filter(({ kind }) => kind === "admin").flatMap(({ name }) => adminTopics(name));
     const kept = own.slice(-1).filter((name) => this.oracle.observed.partitions.some(({ topic }) => topic === name));
@@ -256,7 +256,7 @@ export class Clients {
   }
 }
 
-/** A World that reaches the network and no disk. */
+/** A World with network access but no disk. */
 export function clientWorld(onHalt: (cause: unknown) => void): HostWorld {
   return makeWorld({
     root: "/nonexistent",

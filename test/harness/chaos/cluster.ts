@@ -1,4 +1,6 @@
-/** The cluster of a run: five nodes with their network, disks and processes; and what it says of its own health. */
+/**
+ * The cluster of a run: five nodes with their network, disks and processes, and the health that the cluster reports.
+ */
 import { type ClientSecurity, KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import type { World } from "../../../src/platform/world/world.js";
@@ -9,7 +11,7 @@ import { FAKETIME, type Need } from "./machine.js";
 import { addressOf, makeNetwork, nodeSpace } from "./network.js";
 import { ChaosNode, PORT } from "./node.js";
 
-/** As `kontiki status --json` tells it. */
+/** The output of `kontiki status --json`. */
 export interface Health {
   readonly brokers: readonly { readonly id: number; readonly state: string }[];
   readonly quorum: {
@@ -40,13 +42,13 @@ export interface ClusterOptions {
   readonly lacks: ReadonlyMap<Need, string>;
   /** Nodes whose wall clocks will jump. */
   readonly jumping: readonly number[];
-  /** To ask for its health with. */
+  /** The World that the health check connects from. */
   readonly world: World;
   /** The credentials of the health check, if the nodes require any. */
   readonly security?: ClientSecurity;
   readonly bucket?: Bucket | undefined;
   readonly diskBytes?: number;
-  /** By node: a command that executes the node's command. */
+  /** By node: a wrapper command that launches the node. */
   readonly wrappers?: readonly (readonly string[])[];
   /** By node: options for Node.js. */
   readonly runtimeFlags?: readonly (readonly string[])[];
@@ -103,7 +105,7 @@ export class Cluster {
     return node;
   }
 
-  /** Tells libfaketime by how much a node's wall clock is wrong. */
+  /** The file from which libfaketime reads the offset of a node's wall clock. */
   clockFile(id: number): string {
     return `${this.options.folder}/node-${id}.clock`;
   }
@@ -120,7 +122,7 @@ export class Cluster {
     await Promise.all(this.nodes.map((node) => node.serve()));
   }
 
-  /** Null if nobody answers, or who answers does not reach the quorum's leader. */
+  /** Null if no node responds, or if the responding node cannot reach the quorum leader. */
   async health(): Promise<Health | null> {
     const running = this.nodes.filter(({ isReady }) => isReady).map(({ host }) => ({ host, port: PORT }));
     try {
@@ -130,7 +132,7 @@ export class Cluster {
       const client = await KafkaClient.connect(reach, running, ASK_MS);
       try {
         const { data } = await status(client);
-        return data as Health; // what the command prints with --json
+        return data as Health; // The same data that the command prints with --json.
       } finally {
         client.close();
       }
@@ -139,7 +141,7 @@ export class Cluster {
     }
   }
 
-  /** What is missing until all is well, for people; null when it is. */
+  /** A human-readable reason why the cluster is unhealthy, or null if it is healthy. */
   async ails(): Promise<string | null> {
     const down = this.nodes.filter(({ isReady }) => !isReady);
     if (down.length > 0) return `node ${down.map(({ id }) => id).join(", ")} does not serve`;
@@ -159,7 +161,7 @@ export class Cluster {
       : `${unhealthy.length} partitions are not whole, ${first.topic}-${first.partition}: ${first.reason}`;
   }
 
-  /** @returns after how many milliseconds all was well, or what still ailed it when the time was up */
+  /** @returns the milliseconds until the cluster was healthy, or the remaining problem on timeout */
   async recovers(limitMs: number): Promise<number | string> {
     const from = performance.now();
     let last = "";

@@ -1,7 +1,7 @@
-/** Commands of the machine, awaited, so that clients go on meanwhile. */
+/** Runs system commands asynchronously, so that clients keep running meanwhile. */
 import { spawn } from "node:child_process";
 
-/** @returns what it printed. @throws with its complaint if it fails */
+/** @returns the command's output. @throws with its error output if it fails */
 export function command(name: string, args: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(name, args, { stdio: ["pipe", "pipe", "pipe"] });
@@ -9,7 +9,7 @@ export function command(name: string, args: readonly string[], input = ""): Prom
     let complaint = "";
     child.stdout.on("data", (chunk: Buffer) => (printed += chunk.toString("utf8")));
     child.stderr.on("data", (chunk: Buffer) => (complaint += chunk.toString("utf8")));
-    child.stdin.on("error", () => undefined); // it did not care for all of its input
+    child.stdin.on("error", () => undefined); // The command may exit without reading all of its input.
     child.on("error", reject);
     child.on("close", (code) =>
       code === 0
@@ -22,7 +22,7 @@ export function command(name: string, args: readonly string[], input = ""): Prom
 
 export const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
-/** @returns what it found as soon as it is not null; null when the time is up */
+/** @returns the first non-null result, or null on timeout */
 export async function within<T>(
   limitMs: number,
   look: () => T | null | Promise<T | null>,

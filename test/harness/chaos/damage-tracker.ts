@@ -1,7 +1,8 @@
 /**
- * Which disks can be relied on. One may be wiped or damaged only while every other holds what it should: a majority of voters has all that the quorum has
- * committed, each of its partitions has another member in sync, and the repair of the damage before was seen. The simulator's tracker knows all
- * disks; this one asks the cluster, as an operator would before taking a disk out.
+ * Tracks which disks are reliable. A disk may be wiped or corrupted only while the other disks hold all data: a
+ * majority of voters has every committed entry, each of the disk's partitions has another in-sync replica, and the
+ * previous corruption is known to be repaired. The simulator's tracker inspects all disks. This tracker queries the
+ * cluster, as an operator would before removing a disk.
  */
 import type { Cluster, Health } from "./cluster.js";
 import { within } from "./commands.js";
@@ -11,7 +12,7 @@ const WHOLE_MS = 30_000;
 const LOOK_EVERY_MS = 500;
 
 export class DamageTracker {
-  /** The node that was damaged last, until its repair is seen. */
+  /** The node whose disk was corrupted last, until its repair is observed. */
   #damaged: number | null = null;
   repairs = 0;
 
@@ -21,12 +22,12 @@ export class DamageTracker {
     return this.#damaged;
   }
 
-  /** Waits until the last damage is repaired. @returns what is still lacking when the time is up */
+  /** Waits until the last corruption is repaired. @returns what is still missing on timeout */
   repaired(): Promise<string | null> {
     return this.#nothingAgainst(REPAIR_MS, (health) => this.#open(health));
   }
 
-  /** Waits until a disk may be damaged. @returns what speaks against it when the time is up */
+  /** Waits until the node's disk may be corrupted safely. @returns the reason why it may not, on timeout */
   mayDamage(id: number): Promise<string | null> {
     return this.#nothingAgainst(
       WHOLE_MS,
@@ -34,7 +35,7 @@ export class DamageTracker {
     );
   }
 
-  /** To be called before the damage is done. */
+  /** Call before corrupting the disk. */
   declare(id: number): void {
     this.#damaged = id;
   }
@@ -64,7 +65,7 @@ export class DamageTracker {
   }
 }
 
-/** What a node lacks of what it should hold. */
+/** Describes how the node is not yet fully recovered, or returns null if it is. */
 function lacksAt({ quorum, brokers, unhealthy }: Health, id: number): string | null {
   const members = quorum?.members.filter((one) => one.id === id) ?? [];
   const [member] = members;
@@ -77,7 +78,7 @@ function lacksAt({ quorum, brokers, unhealthy }: Health, id: number): string | n
   return behind === undefined ? null : `broker ${id} is not in the ISR of ${behind.topic}-${behind.partition}`;
 }
 
-/** What would not be whole any more without this node. */
+/** Describes which data would be at risk without this node, or returns null if none would. */
 function lacksWithout({ quorum, unhealthy }: Health, id: number, count: number): string | null {
   const whole =
     quorum?.members.filter((one) => one.id !== id && one.role !== "learner" && one.end >= quorum.committed).length ?? 0;

@@ -1,6 +1,6 @@
 /**
- * The disk of one node: a file system in an image, so that it can lose power by itself (what was not synced is gone), be wiped, and fill up. Where images
- * cannot be mounted it is a folder.
+ * The disk of one node: a file system in an image file, so that it can independently lose power (which discards
+ * unsynced data), be wiped, and fill up. If images cannot be mounted, it is a plain directory.
  */
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,10 +11,10 @@ const FILLERS = Object.entries({ "64MiB": 4_096, "4MiB": 16, "256KiB": 16, "16Ki
 
 export type FileSystem = "ext4" | "xfs";
 
-const IMAGE_BYTES = 3 * 2 ** 30; // sparse
+const IMAGE_BYTES = 3 * 2 ** 30; // The image is a sparse file.
 
 export class Disk {
-  /** Where it is mounted: the node's data directory. */
+  /** The mount point, which is the node's data directory. */
   readonly path: string;
   readonly #image: string;
 
@@ -44,7 +44,7 @@ export class Disk {
     await command("mount", ["-o", "loop,noatime", this.#image, this.path]);
   }
 
-  /** A process that was just killed may hold it for a moment. */
+  /** A process that was just killed may keep the file system busy for a moment. */
   async unmount(): Promise<void> {
     let complaint: unknown = null;
     const done = await within(10_000, async () => {
@@ -58,19 +58,21 @@ export class Disk {
     if (done === null) throw complaint;
   }
 
-  /** From now on nothing reaches it: the next mount finds what was synced, and what the kernel had written by chance. */
+  /**
+   * Stops all further writes. The next mount finds the synced data, plus whatever the kernel happened to write back.
+   */
   async losePower(): Promise<void> {
     await command("xfs_io", ["-x", "-c", "shutdown", this.path]);
   }
 
-  /** An empty disk in its place. Its node must not run. */
+  /** Replaces the disk with an empty one. The node must be stopped. */
   async wipe(): Promise<void> {
     if (this.fileSystem !== null) await this.unmount();
     else rmSync(this.path, { recursive: true });
     await this.make();
   }
 
-  /** @returns how to make room again */
+  /** @returns a function that frees the space again */
   async fill(): Promise<() => void> {
     const files: string[] = [];
     const allocate = (size: string) => {

@@ -14,7 +14,7 @@ const injected = (count: number, kinds: number) =>
 const result = { faults: injected(60, 12), skipped: [], acknowledged: 1_000_000, okShare: 0.3 };
 const asked = { forMs: 600_000, planned: 60, kinds: KINDS.length };
 
-test("a whole run counts from its limits on, and not beyond them", () => {
+test("a full run is conclusive at its minimum thresholds, and inconclusive below them", () => {
   expect(whatLacks(result, asked)).toEqual([]);
   expect(whatLacks({ ...result, okShare: 0.29 }, asked)).toEqual(["only 29 % of requests were ok"]);
   expect(whatLacks(result, { ...asked, planned: 61 })).toEqual(["1 of 61 faults had no effect"]);
@@ -26,7 +26,7 @@ test("a whole run counts from its limits on, and not beyond them", () => {
   ]);
 });
 
-test("kinds that this machine cannot deal are lacking all the same; those that nobody asked for are not", () => {
+test("fault kinds that this machine cannot inject count as missing, but unrequested kinds do not", () => {
   const few = { ...result, faults: injected(60, 11) };
   const skipped = KINDS.slice(11).map(({ name }) => ({ kind: name, why: "" }));
   expect(whatLacks({ ...few, skipped }, { ...asked, kinds: 11 })).toEqual([expect.stringContaining("only 11 kinds")]);

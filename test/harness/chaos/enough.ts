@@ -1,9 +1,15 @@
-/** What a run must come to, else it shows nothing, however green: a cluster that was hardly disturbed, or hardly used, loses nothing. */
+/**
+ * The minimum activity for a run to be conclusive. A cluster that was barely disturbed or barely used loses nothing, so
+ * a pass would prove nothing.
+ */
 import type { Result } from "./run.js";
 import { KINDS } from "./schedule.js";
 
 const OK_SHARE_LEAST = 0.3;
-/** Of ten minutes and more with every kind of fault; a shorter run, or one of chosen kinds, is for who looks at something. */
+/**
+ * Thresholds for runs of at least ten minutes with every kind of fault. Shorter runs and runs of selected kinds are for
+ * investigation, and are exempt.
+ */
 const WHOLE = { forMs: 600_000, faults: 60, kinds: 12, acknowledged: 1_000_000 };
 
 export function whatLacks(

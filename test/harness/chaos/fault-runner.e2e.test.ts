@@ -6,7 +6,7 @@ import { type Fault, type FaultInjector, NoEffect } from "./faults/fault-injecto
 
 const fault = (kind: string, nodes: readonly number[]): Fault => ({ kind, atMs: 0, forMs: 0, nodes, with: {} });
 
-/** Kinds whose faults last until they are let go. */
+/** Defines fault kinds whose faults last until the test ends them. */
 function setup() {
   const begun: string[] = [];
   const ends = new Map<string, () => void>();
@@ -27,7 +27,7 @@ function setup() {
   const kinds = [make("a", "machines"), make("b", "links"), make("c", "damage"), make("vain", "links")];
   const injected: InjectedFault[] = [];
   const violations: string[] = [];
-  // The runner asks no more of them than this.
+  // These stubs have only what the runner uses.
   const scene = {
     cluster: { node: () => ({ isReady: true }) } as unknown as Cluster,
     damage: { damaged: null } as unknown as DamageTracker,
@@ -44,7 +44,7 @@ function setup() {
   return { begun, ends, injected, violations, runner, settle };
 }
 
-test("a node is struck by one fault at a time, and who waits for many is not passed by who wants few", async () => {
+test("a node has one fault at a time, and faults on few nodes do not overtake one that waits for many", async () => {
   const { begun, ends, runner, settle } = setup();
   const over = runner.run({
     faults: [fault("a", [1]), fault("b", [1, 2, 3]), fault("c", [2])],
@@ -61,7 +61,7 @@ test("a node is struck by one fault at a time, and who waits for many is not pas
   await over;
 });
 
-test("a fault of which nothing comes is injected again, then told as such, and is no violation", async () => {
+test("a fault without effect is retried, then reported as ineffective, and is not a violation", async () => {
   const { begun, ends, injected, violations, runner, settle } = setup();
   const over = runner.run({ faults: [fault("vain", [1])] });
   for (let tries = 1; tries <= 3; tries++) {

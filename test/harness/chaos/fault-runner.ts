@@ -1,6 +1,7 @@
 /**
- * Injects the faults of a schedule: each lane's faults one after another, lanes at the same time. A node is struck by one fault at a time, and a fault waits until its nodes
- * are free and serve, so that each can take effect.
+ * Injects the faults of a schedule. Faults in the same `Lane` run sequentially, and different `Lane`s run concurrently.
+ * A node has at most one fault at a time, and a fault waits until its nodes are free and serving, so that it can take
+ * effect.
  */
 import { within, sleep } from "./commands.js";
 import { type Fault, type FaultInjector, NoEffect, type Scene } from "./faults/fault-injector.js";
@@ -10,7 +11,7 @@ export interface InjectedFault {
   readonly fault: Fault;
   readonly beganMs: number;
   readonly endedMs: number;
-  /** Null: no effect. */
+  /** The observed effect, or null if the fault had none. */
   readonly seen: string | null;
   readonly why: string;
 }
@@ -19,14 +20,14 @@ export interface FaultRunnerOptions {
   readonly scene: Scene;
   readonly kinds: readonly FaultInjector[];
   readonly nowMs: () => number;
-  /** Nothing is begun after that; what is left counts as not injected. */
+  /** No fault starts after this time. The remaining faults count as not injected. */
   readonly endMs: number;
   readonly onInjected: (injected: InjectedFault) => void;
-  /** A property that does not hold. */
+  /** Reports a violated property. */
   readonly violate: (rule: string, text: string) => void;
 }
 
-/** How long after a fault a node may still fall of it: what failed is told late. */
+/** How long after a fault a node exit is still attributed to it, because failures can be reported late. */
 const AFTERMATH_MS = 20_000;
 const SERVE_MS = 60_000;
 const TRIES = 3;
@@ -46,12 +47,12 @@ export class FaultRunner {
 
   constructor(readonly options: FaultRunnerOptions) {}
 
-  /** Whether a fault explains that this node ended by itself now. */
+  /** Whether a fault explains why this node has just exited on its own. */
   excuses(id: number): boolean {
     return this.options.scene.damage.damaged === id || (this.#excusedMs.get(id) ?? -Infinity) >= this.options.nowMs();
   }
 
-  /** Nothing new is injected. */
+  /** Stops injecting new faults. */
   stop(): void {
     this.#stopped = true;
   }
@@ -75,7 +76,7 @@ export class FaultRunner {
     const { nowMs, endMs, onInjected, scene } = this.options;
     while (!this.#stopped && nowMs() < fault.atMs) await sleep(Math.min(100, fault.atMs - nowMs()));
     if (this.#kind(fault).damages === true && !this.#stopped && scene.damage.damaged !== null)
-      await scene.damage.repaired(); // others may strike these nodes meanwhile
+      await scene.damage.repaired(); // Wait before reserving the nodes, so that other faults can use them meanwhile.
     const release = await this.#hold(fault.nodes);
     const beganMs = nowMs();
     try {
@@ -90,7 +91,7 @@ export class FaultRunner {
     }
   }
 
-  /** A fault that finds nothing to disturb is injected again. */
+  /** A fault that has no effect is injected again. */
   async #inject(fault: Fault): Promise<Pick<InjectedFault, "seen" | "why">> {
     const kind = this.#kind(fault);
     for (let tries = 1; ; tries++) {
@@ -121,7 +122,7 @@ export class FaultRunner {
     }
   }
 
-  /** In order of asking: who wants many nodes is not passed by those who want few. */
+  /** Reserves nodes in FIFO order, so that a fault on many nodes is not starved by faults on few. */
   async #hold(nodes: readonly number[]): Promise<() => void> {
     const ticket = await new Promise<Ticket>((resolve) => {
       const asked: Ticket = { nodes, granted: false, grant: () => resolve(asked) };

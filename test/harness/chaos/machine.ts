@@ -1,4 +1,7 @@
-/** What this machine can do. A kind of fault that needs what is not there is left out, and the run says so. */
+/**
+ * Detects the capabilities of this machine. A fault kind that needs a missing capability is skipped, and the run
+ * reports that.
+ */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { command } from "./commands.js";
@@ -10,7 +13,7 @@ export const FAKETIME =
   ["x86_64", "aarch64"].map((arch) => `/usr/lib/${arch}-linux-gnu/faketime/libfaketimeMT.so.1`).find(existsSync) ??
   null;
 
-/** @returns for each need that is not met, why */
+/** @returns the reason for each unmet requirement */
 export async function lacks(folder: string): Promise<ReadonlyMap<Need, string>> {
   const found = new Map<Need, string>();
   const check = async (need: Need, try_: () => Promise<unknown>) => {

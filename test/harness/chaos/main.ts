@@ -1,4 +1,4 @@
-/** `npm run chaos`: real processes under faults, and the simulator's oracle over what clients saw. */
+/** `npm run chaos`: runs real processes under faults, and checks what clients observed with the simulator's oracle. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -89,7 +89,7 @@ async function main(): Promise<number> {
 
   const drawn = schedule(kinds);
   live.say(describe(drawn));
-  // Also after an exception. The logs stay with the disks, and standard output may be JSON.
+  // This also runs after an exception. The logs stay with the disks, and standard output may be JSON.
   process.on("exit", (code) => {
     if (code === 1) spawnSync(process.execPath, ["test/node-logs.mjs", folder], { stdio: ["ignore", 2, 2] });
   });

@@ -1,6 +1,7 @@
 /**
- * One network namespace a node, joined by a bridge where the clients are too. What a fault cuts is a table of packet filter rules in the namespaces of the
- * nodes it strikes, with counters: a cut that held no packet was none.
+ * One network namespace per node, joined by a bridge that also hosts the clients. A network fault is a table of packet
+ * filter rules in the namespaces of the affected nodes. The rules have counters, because a fault that matched no packet
+ * had no effect.
  *
  *     clients ── bridge 10.91.0.254 ──┬── node 1, 10.91.0.1
  *                                     ├── node 2, 10.91.0.2 …
@@ -13,13 +14,14 @@ export const addressOf = (id: number, inNamespaces: boolean) => (inNamespaces ? 
 
 const spaceOf = (id: number) => `/run/netns/node-${id}`;
 
-/** What to put before a command so that it runs where the node is. */
+/** The command prefix that runs a command in the node's network namespace. */
 export const nodeSpace = (id: number): readonly string[] => ["nsenter", `--net=${spaceOf(id)}`];
 
 export async function makeNetwork(ids: readonly number[]): Promise<void> {
   const ip = (text: string) => command("ip", text.split(" "));
   await command("mkdir", ["-p", "/run/netns"]);
-  await command("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]); // the names are of this run alone
+  // A private tmpfs keeps the namespace names local to this run.
+  await command("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]);
   await ip("link set lo up");
   await ip("link add chaos type bridge");
   await ip(`addr add ${CLIENTS}/24 dev chaos`);
@@ -34,20 +36,20 @@ export async function makeNetwork(ids: readonly number[]): Promise<void> {
   }
 }
 
-/** Packets between a node and others, as the node sees them. */
+/** Selects packets between a node and other hosts, from the node's point of view. */
 export interface Cut {
   readonly node: number;
   readonly from: readonly string[];
   readonly to: readonly string[];
-  /** "drop": they vanish; "reset": both ends learn that the connection is gone. */
+  /** "drop" discards packets silently, and "reset" resets the connection at both ends. */
   readonly how: "drop" | "reset";
-  /** Of these packets, drawn one by one; all if left out. */
+  /** The percentage of matching packets that are affected, chosen at random. The default is all of them. */
   readonly percent?: number;
-  /** Only packets of more bytes. */
+  /** Affects only packets larger than this many bytes. */
   readonly above?: number;
 }
 
-/** @returns how to end it, which tells how many packets it held */
+/** @returns a function that ends the fault, and returns the number of blocked packets */
 export async function cut(cuts: readonly Cut[]): Promise<() => Promise<number>> {
   await Promise.all(
     cuts.map((one) =>
@@ -75,7 +77,10 @@ function rule(side: "saddr" | "daddr", addresses: readonly string[], { how, perc
   return `${which} ${how === "drop" ? "counter drop" : "meta l4proto tcp counter reject with tcp reset"}`;
 }
 
-/** What a node sends and gets passes at no more than this rate. @returns how to end it, which tells how many packets had to wait */
+/**
+ * Limits a node's inbound and outbound bandwidth.
+ * @returns a function that removes the limit, and returns the number of delayed packets
+ */
 export async function narrow(node: number, kilobits: number): Promise<() => Promise<number>> {
   const ends = [
     { space: ["-n", `node-${node}`], device: "eth0" },

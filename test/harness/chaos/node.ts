@@ -1,6 +1,7 @@
 /**
- * One node as a process of its own. Who deals faults stops and starts it; when it ends by itself it is started again after a moment, as any supervisor
- * would, and that it fell is told: only a fault that explains it makes that right.
+ * One node in its own process, which fault injectors stop and start. If it exits on its own, it is restarted after a
+ * short delay, as a supervisor would do, and the exit is reported. Such an exit is acceptable only if a fault explains
+ * it.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { createWriteStream, type WriteStream, writeFileSync } from "node:fs";
@@ -23,12 +24,12 @@ export interface NodeOptions {
   readonly hosts: readonly string[];
   readonly folder: string;
   readonly disk: Disk;
-  /** Put before the command, so that it runs in its namespace. */
+  /** The command prefix that runs the node in its network namespace. */
   readonly before: readonly string[];
   readonly runtimeFlags: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   readonly settings: { readonly [name: string]: string };
-  /** It ended though nobody had ended it. */
+  /** Called when the process exits without having been stopped or killed by the harness. */
   readonly onFall: (node: ChaosNode, how: string) => void;
 }
 
@@ -36,11 +37,10 @@ export class ChaosNode {
   readonly id: number;
   readonly host: string;
   readonly disk: Disk;
-  /** How often it was started. */
   starts = 0;
-  /** Lines of its log by now, and the last of them. */
+  /** The total number of log lines so far. Only the most recent lines are kept. */
   lineCount = 0;
-  /** What it logged as errors, and how often. */
+  /** The error messages that the node logged, with their counts. */
   readonly errors = new Map<string, number>();
   readonly #lines: string[] = [];
   readonly #log: WriteStream;
@@ -78,7 +78,7 @@ export class ChaosNode {
     return join(this.disk.path, "data");
   }
 
-  /** Null while it does not run. */
+  /** Null while the node is not running. */
   get pid(): number | null {
     return this.#process?.pid ?? null;
   }
@@ -87,12 +87,12 @@ export class ChaosNode {
     return this.#isReady;
   }
 
-  /** Lines of its log since there were `from`. */
+  /** The log lines written since `lineCount` was `from`. */
   lines(from: number): readonly string[] {
     return this.#lines.slice(Math.max(0, this.#lines.length - (this.lineCount - from)));
   }
 
-  /** The first of these lines that a pattern fits. */
+  /** The first log line since `from` that matches the pattern. */
   line(from: number, pattern: RegExp): string | null {
     return this.lines(from).find((line) => pattern.test(line)) ?? null;
   }
@@ -112,7 +112,7 @@ export class ChaosNode {
     const child = spawn(first, more, {
       env: { ...process.env, ...this.options.environment },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-    }); // by the last it learns that the run has gone
+    }); // The node detects the end of the run when the IPC channel closes.
     this.#wanted = true;
     this.#process = child;
     this.#isReady = false;
@@ -137,7 +137,7 @@ export class ChaosNode {
     });
   }
 
-  /** Until it serves; started if it does not run. @throws if it never does */
+  /** Starts the node if necessary, and waits until it serves. @throws on timeout */
   async serve(): Promise<void> {
     if (this.#process === null) this.launch();
     if ((await within(READY_MS, () => (this.#isReady ? true : null))) === null)
@@ -150,7 +150,7 @@ export class ChaosNode {
     if ((await this.#gone(STOP_MS)) === null) throw new Error(`node ${this.id} outlives kill -9`);
   }
 
-  /** As a supervisor stops it. @returns false if it had to be killed in the end */
+  /** Stops the node as a supervisor would. @returns false if it eventually had to be killed */
   async stop(): Promise<boolean> {
     this.#wanted = false;
     this.signal("SIGTERM");
@@ -163,7 +163,7 @@ export class ChaosNode {
     this.#process?.kill(name);
   }
 
-  /** What its HTTP server answers, head included; null if nothing in time. */
+  /** The full response of the node's HTTP server, including headers, or null on timeout. */
   async http(path: string, timeoutMs = 1_000): Promise<Response | null> {
     try {
       return await fetch(`http://${this.host}:${HTTP_PORT}${path}`, { signal: AbortSignal.timeout(timeoutMs) });

@@ -1,6 +1,7 @@
 /**
- * What no client can see: whether all replicas of a partition hold the same. Read from the disks themselves, after the nodes were stopped when all was well;
- * so also what only one replica has, and what a client has never been served from. The nodes are killed, so the newest bytes of a segment may be only in the journal.
+ * Checks that all replicas of a partition hold the same data, which no client can observe. It reads the disks directly
+ * after a healthy cluster was stopped, so it also covers data that only one replica has, and replicas that never served
+ * a client. The nodes are killed, so the newest bytes of a segment may be only in the journal.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +9,7 @@ import { JOURNAL_HALVES } from "../../../src/broker/log/files/file-names.js";
 import { decodeJournal, type Redo } from "../../../src/broker/log/journal/journal-format.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 
-/** Batches of one replica: base offset → what it is, in one line. */
+/** The batches of one replica: base offset → one-line description. */
 type Batches = ReadonlyMap<number, string>;
 
 function readJournal(directory: string): readonly Redo[] {
@@ -16,7 +17,7 @@ function readJournal(directory: string): readonly Redo[] {
   return halves.flatMap((path) => decodeJournal(readFileSync(path)).redos);
 }
 
-/** With what the journal has beyond the file's end. It mends nothing before that. */
+/** Extends the file with the journal's bytes beyond its end. Existing bytes are never overwritten. */
 function completed(file: Buffer, redos: readonly Redo[]): Buffer {
   const whole = Buffer.alloc(redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), file.length));
   for (const { position, bytes } of redos) whole.set(bytes, position);
@@ -84,7 +85,7 @@ export function compareReplicas(
   return { compared, differences };
 }
 
-/** The start of a replica without batches. */
+/** The log start offset of a replica without batches. */
 function firstSegment(folder: string): number {
   return parseInt(
     readdirSync(folder)

@@ -1,4 +1,4 @@
-/** What a person sees of a run: a line that lives, and a table at the end. */
+/** The human-readable output of a run: a live status line, and a table at the end. */
 import { table } from "../../../src/platform/base/terminal-table.js";
 import type { InjectedFault } from "./fault-runner.js";
 import type { Result } from "./run.js";
@@ -12,7 +12,7 @@ export function injectedText({ fault, beganMs, endedMs, seen, why }: InjectedFau
   return `${clock(beganMs)}  ${fault.kind}${fault.nodes.length === 0 ? "" : ` node ${fault.nodes.join(",")}`}, ${((endedMs - beganMs) / 1_000).toFixed(1)} s: ${seen ?? `NO EFFECT: ${why}`}`;
 }
 
-/** A line over the one before it where a person watches, now and then a new one where not. */
+/** On a terminal, each line overwrites the previous one. Otherwise a new line is printed periodically. */
 export class LiveLine {
   #toldMs = -Infinity;
 

@@ -1,6 +1,6 @@
 /**
- * One run: a cluster of real processes, clients, and a schedule of faults. Then all faults end, the cluster must get well by itself within bounds, and a last
- * read of every partition judges what was acknowledged.
+ * One run: a cluster of real processes, clients, and a schedule of faults. After all faults end, the cluster must
+ * recover on its own within a time limit, and a final read of every partition verifies the acknowledged records.
  */
 import { createWriteStream } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ export interface RunOptions {
   readonly nodes: number;
   readonly forMs: number;
   readonly folder: string;
-  /** The history of a green run too. */
+  /** Keeps the history even if the run passes. */
   readonly keep: boolean;
   readonly kinds: readonly FaultInjector[];
   readonly skipped: Result["skipped"];
@@ -53,16 +53,19 @@ export interface Result {
   readonly bucket?: Bucket["counts"];
   readonly okShare: number;
   readonly longestSilenceMs: number;
-  /** How long it took to get well after the last fault; or what still ailed it. */
+  /** The recovery time after the last fault, or the remaining problem if the cluster did not recover. */
   readonly recoveredMs: number | string;
-  /** What nodes logged as errors, and how often: most of it is what faults ask for. */
+  /** The error messages that nodes logged, with their counts. Most are expected results of the faults. */
   readonly errors: { readonly [message: string]: number };
   readonly violations: readonly { readonly rule: string; readonly atMs: number; readonly text: string }[];
-  /** Why the run shows nothing. */
+  /** Reasons why the run is inconclusive. */
   readonly invalid: readonly string[];
 }
 
-/** The ISR is full 30 s after the last fault; a disk that was replaced last needs its time in step on top of that before it votes. */
+/**
+ * The ISR is full 30 s after the last fault. A node whose disk was just replaced must also stay caught up for a while
+ * before it votes again.
+ */
 const WELL_MS = 60_000;
 const SETTLE_MS = 60_000;
 const FINAL_READ_MS = 180_000;
@@ -207,7 +210,7 @@ async function finalRead(clients: Clients, violate: (rule: string, text: string)
     violate("unsettled", `the last read does not end: ${clients.pending.join(", ")}`);
 }
 
-/** All is written and replicated, so the disks must agree, whatever a power cut would leave of them. */
+/** Everything is written and replicated, so the disks must agree, regardless of what would survive a power loss. */
 async function compare(cluster: Cluster, violate: (rule: string, text: string) => void): Promise<void> {
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   const disks = new Map(cluster.nodes.map(({ id, dataDirectory }) => [id, dataDirectory]));
@@ -221,14 +224,14 @@ async function compare(cluster: Cluster, violate: (rule: string, text: string) =
   for (const text of differences.slice(0, 5)) violate("replicas", text);
 }
 
-/** The history beside the disks' images and the nodes' logs. */
+/** Writes the history next to the disk images and the nodes' logs. */
 async function writeHistory(clients: Clients, folder: string): Promise<void> {
   const file = createWriteStream(join(folder, "history.ndjson"));
   for (const line of clients.oracle.history.lines()) if (!file.write(`${line}\n`)) await once(file, "drain");
   await new Promise<void>((resolve) => void file.end(resolve));
 }
 
-/** When the last record was acknowledged, and the longest time that none was. */
+/** Tracks the time of the last acknowledgement, and the longest gap between acknowledgements. */
 class Acknowledgements {
   count = 0;
   longestMs = 0;

@@ -1,6 +1,7 @@
 /**
- * Namespaces, bridges, mounts and node processes of a run live in namespaces of its own (network, mounts, processes), which the kernel takes away when the
- * run's first process ends, however it ends. So a run leaves nothing behind and touches nothing else on the machine. That takes root.
+ * A run's network namespaces, bridges, mounts and node processes live in its own network, mount and PID namespaces. The
+ * kernel removes those when the run's first process exits for any reason, so a run leaves nothing behind and affects
+ * nothing else on the machine. Requires root.
  */
 import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
@@ -8,10 +9,13 @@ import { rmSync } from "node:fs";
 const FOLDER = "KONTIKI_CHAOS_FOLDER";
 const STOPPED = 130;
 
-/** The run's folder, if this process is inside. */
+/** The run's directory if this process is inside the sandbox, otherwise null. */
 export const folderInside = () => process.env[FOLDER] ?? null;
 
-/** Runs this program again inside; resolves with its exit code, or null if the machine does not allow it. */
+/**
+ * Re-runs this program inside the sandbox. Resolves with its exit code, or with null if the machine does not allow a
+ * sandbox.
+ */
 export async function enter(folder: string): Promise<number | null> {
   if (process.getuid?.() !== 0) return null;
   const shared = ["--net", "--mount", "--propagation", "private", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -26,7 +30,7 @@ export async function enter(folder: string): Promise<number | null> {
   return code;
 }
 
-/** To be called inside: the run ends with the program that started it, or when that says so. */
+/** Call inside the sandbox. Ends the run when the parent process exits or requests it. */
 export function endWithParent(): void {
   process.on("disconnect", () => process.exit(STOPPED));
 }

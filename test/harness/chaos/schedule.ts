@@ -1,4 +1,4 @@
-/** What will happen in a run: drawn from the seed alone, before anything runs. */
+/** The plan of a run, derived from the seed alone before anything starts. */
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import type { FileSystem } from "./disk.js";
 import { DAMAGE_FAULTS } from "./faults/damage.js";
@@ -16,19 +16,22 @@ export const KINDS: readonly FaultInjector[] = [
   ...SYNC_FAULTS,
   ...DAMAGE_FAULTS,
 ];
-/** Dealt only when asked for by name. */
+/** Injected only if requested by name. */
 export const CONTROLS: readonly FaultInjector[] = LIES;
 export const LANES: readonly Lane[] = ["machines", "links", "damage", "bucket"];
 
 export interface Schedule {
   readonly seed: string;
   readonly fileSystem: FileSystem;
-  /** Of every node: small files make in minutes what takes others days. */
+  /** Settings for every node. Small files trigger within minutes what normally takes days. */
   readonly settings: { readonly [name: string]: string };
   readonly faults: readonly Fault[];
 }
 
-/** Before the first fault, and on average between two of a lane: time in which writes are acknowledged. */
+/**
+ * Fault-free time in which writes are acknowledged: before the first fault, and on average between two faults of a
+ * `Lane`.
+ */
 const FIRST_MS = 3_000;
 const REST_MS = 5_000;
 
@@ -63,7 +66,7 @@ function drawSettings(draws: SeededRandom): Schedule["settings"] {
   };
 }
 
-/** Every kind in turn, in an order drawn anew each time round, so that none is left out. */
+/** Cycles through all kinds, reshuffled for each round, so that none is left out. */
 function drawLane(
   draws: SeededRandom,
   { forMs: endMs, nodes }: { readonly forMs: number; readonly nodes: readonly number[] },

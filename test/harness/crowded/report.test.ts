@@ -1,4 +1,4 @@
-/** The pure parts of the run on a crowded machine. The run itself is started by hand. */
+/** Tests the pure functions of the overloaded-machine run. The run itself is started by hand. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describe, expect, test } from "vitest";
@@ -16,7 +16,7 @@ describe("a schedule", () => {
   const draw = (seed: number, forMs: number) =>
     call<{ kind: string; nodes: number[] }[]>("schedule.mjs", "drawSchedule", { seed, forMs, kinds });
 
-  test("follows from its seed, and begins alike whatever its length", async () => {
+  test("is determined by its seed, and a shorter schedule is a prefix of a longer one", async () => {
     const short = await draw(1, 300_000);
     expect((await draw(1, 3_600_000)).slice(0, short.length)).toEqual(short);
     expect(await draw(2, 300_000)).not.toEqual(short);
@@ -44,7 +44,7 @@ describe("records", () => {
     ["of a batch that was retried", ["0:0", "0:1", ...SENT], { duplicated: 2 }, 0],
     ["whose copy came late", [...SENT, "0:0", "0:1"], { duplicated: 2, reordered: 2 }, 0],
     ["missing in the log", SENT.slice(1), { lost: 1 }, 1],
-  ])("%s are counted so", async (_name, stored, counts, code) => {
+  ])("%s are classified correctly", async (_name, stored, counts, code) => {
     const records = await count(stored);
     expect(records).toEqual({ ...NONE, ...counts });
     expect(await call("report.mjs", "exitCode", { records, faults: [] })).toBe(code);
@@ -55,7 +55,7 @@ describe("records", () => {
     expect(await call("report.mjs", "exitCode", { records, faults: [] })).toBe(1);
   });
 
-  test("that were not read, and a node that has ended, make the run incomplete", async () => {
+  test("that were not read, or a node that has exited, make the run incomplete", async () => {
     expect(await call("report.mjs", "exitCode", { records: null, faults: [] })).toBe(2);
     expect(await call("report.mjs", "exitCode", { records: NONE, faults: ["node 1 has ended"] })).toBe(2);
   });
@@ -86,7 +86,7 @@ describe("the report", () => {
     { kind: "controller-elected", atMs: 25_000, node: 2, term: 2 },
   ];
 
-  test("counts a change once that was both logged and seen, with its cause and the disturbance", async () => {
+  test("counts a change only once if it was both logged and observed, with its cause and the disturbance", async () => {
     expect(await report({ events: [moved], sightings: [seen("a-0"), seen("a-1")] })).toMatchObject({
       counts: { leader: 2 },
       withoutCause: 0,
@@ -94,7 +94,7 @@ describe("the report", () => {
     });
   });
 
-  test("names a change that was only seen as one without a cause", async () => {
+  test("reports a change that was observed but not logged as having no cause", async () => {
     const made = await report({ events: [moved], sightings: [seen("a-0"), seen("a-2"), seen("a-1", 90_000)] });
     expect(made).toMatchObject({ counts: { leader: 4 }, withoutCause: 2 });
     expect(await call("report.mjs", "reportText", made)).toMatch(
@@ -102,7 +102,7 @@ describe("the report", () => {
     );
   });
 
-  test("takes neither a symptom nor the word unknown for a cause", async () => {
+  test("accepts neither a symptom nor the word unknown as a cause", async () => {
     expect(await report({ events: [...elections, { ...moved, cause: "unknown" }] })).toMatchObject({
       counts: { controller: 1 },
       withoutCause: 3,
@@ -110,12 +110,12 @@ describe("the report", () => {
     });
   });
 
-  test("finds why a controller changed in the event of another node", async () => {
+  test("finds the cause of a controller change in another node's event", async () => {
     const lost = { kind: "quorum-leader-lost", atMs: 24_950, by: 3, term: 1, cause: "silence" };
     expect(await report({ events: [...elections, lost] })).toMatchObject({ changes: [{ cause: "silence (node 3)" }] });
   });
 
-  test("counts the errors of clients by name, from the start on", async () => {
+  test("counts client errors by name, from the start of the run", async () => {
     const errors = [500, 21_000, 60_000].map((atMs) => ({ atMs, client: "admin", name: "NOT_COORDINATOR" }));
     expect(await report({ errors })).toMatchObject({
       clientErrors: { NOT_COORDINATOR: { count: 2, during: { throttle: 1, "no disturbance": 1 } } },

@@ -1,4 +1,7 @@
-/** Mutants are patches against a source that moves: each still applies and is small. Whether they are caught is run.mjs's to tell. */
+/**
+ * Mutants are patches against a changing source tree. This checks that each still applies and is small. run.mjs checks
+ * whether the tests catch them.
+ */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
@@ -10,7 +13,7 @@ import { mutants, mutated, readSource } from "./sources.js";
 const MOST_LINES = 5;
 
 describe("mutants", () => {
-  test("are enough, and those that were caught are told in README.md", () => {
+  test("number at least 25, and every mutant that README.md lists as caught exists", () => {
     const measured = [...readMeasured(__dirname).keys()];
     expect(measured.length).toBeGreaterThanOrEqual(25);
     expect(measured.filter((name) => !mutants.some((mutant) => mutant.name === name))).toEqual([]);
@@ -20,12 +23,12 @@ describe("mutants", () => {
     expect(changedLines(mutant)).toBeLessThanOrEqual(MOST_LINES);
   });
 
-  test("are meant for each invariant", () => {
+  test("cover every invariant", () => {
     const meant = new Set(mutants.flatMap(({ seenBy }) => seenBy));
     expect(INVARIANTS.map(({ name }) => name).filter((name) => !meant.has(name))).toEqual([]);
   });
 
-  test("have plans that can be played, and no others lie there", () => {
+  test("have valid plans, and no plan is unused", () => {
     const plans = new Set(mutants.flatMap(({ plan }) => (plan === null ? [] : [`${plan}.json`])));
     expect([...plans].sort()).toEqual(fs.readdirSync(path.join(__dirname, "plans")).sort());
     for (const name of plans) expect(() => readPlan(readSource(`test/harness/mutants/plans/${name}`))).not.toThrow();
@@ -36,7 +39,7 @@ describe("patches", () => {
   const text = (diff: string) =>
     `Breaks: a rule.\nSeen by: an-invariant.\n\n--- a/src/broker/log/a.ts\n+++ b/src/broker/log/a.ts\n@@ -1,2 +1,2 @@\n${diff}\n`;
 
-  test("are found wherever their lines have gone", () => {
+  test("apply even if their lines have moved", () => {
     const { files } = parsePatch("one", text(" a\n-b\n+c"));
     expect(applyHunks("a.ts", "x\ny\na\nb\nz\n", files.get("src/broker/log/a.ts") ?? [])).toBe("x\ny\na\nc\nz\n");
   });
@@ -47,7 +50,7 @@ describe("patches", () => {
     expect(() => applyHunks("a.ts", "a\nb\na\nb\n", hunks)).toThrow("more than once");
   });
 
-  test("leave the simulator alone, and say what they break", () => {
+  test("may not change the simulator, and must name the invariant that they break", () => {
     expect(() => parsePatch("one", text("-a").replaceAll("src/broker/log", "src/testing/simulator"))).toThrow(
       "not the simulator",
     );

@@ -7,7 +7,7 @@ export interface Mutant {
   readonly name: string;
   readonly breaks: string;
   readonly seenBy: readonly string[];
-  /** In plans/, without its ending; null: the swarm's seeds. */
+  /** The name of a file in plans/, without its extension. If null, the swarm's seeds are used. */
   readonly plan: string | null;
   readonly narrow: string | null;
   readonly files: ReadonlyMap<string, readonly Hunk[]>;

@@ -1,4 +1,4 @@
-/** The source files as each mutant changes them. */
+/** The source files with each mutant applied. */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { applyHunks, readMutants, type Mutant } from "./patch.mjs";

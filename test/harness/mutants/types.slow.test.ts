@@ -5,7 +5,7 @@ import type { Mutant } from "./patch.mjs";
 import { mutants, mutated, readSource, root } from "./sources.js";
 
 test("every mutant type-checks", () => {
-  // As many as go together into one program: the same file's patches mostly do not touch each other.
+  // Applies as many mutants as possible to one program, since patches to the same file rarely overlap.
   let left: readonly Mutant[] = mutants;
   for (let layer = 1; left.length > 0; layer++) {
     const texts = new Map<string, string>();
@@ -15,7 +15,7 @@ test("every mutant type-checks", () => {
         for (const [file, text] of mutated(mutant, (name) => texts.get(name) ?? readSource(name)))
           texts.set(file, text);
       } catch {
-        later.push(mutant); // another one has changed the same lines
+        later.push(mutant); // Another mutant has changed the same lines.
       }
     }
     expect(typeErrors(texts), `layer ${layer}`).toEqual([]);
@@ -24,7 +24,7 @@ test("every mutant type-checks", () => {
   }
 }, 180_000);
 
-/** Errors in these files, as they would be. Names that a mutant leaves unused are its own affair. */
+/** Returns the type errors in these files, given the mutated texts. Names that a mutant leaves unused are ignored. */
 function typeErrors(texts: ReadonlyMap<string, string>): readonly string[] {
   const config = ts.getParsedCommandLineOfConfigFile(
     path.join(root, "tsconfig.build.json"),

@@ -31,7 +31,7 @@ const scrape = (compaction: Partial<ReplicaCompaction>, each = true) =>
     }),
   );
 
-test("compaction is told by the names of Kafka's log cleaner, and what waits by partition", async () => {
+test("compaction is reported under Kafka's log cleaner metric names, and its backlog by partition", async () => {
   const logs = [
     standing(0, { cleanBytes: 25, dirtyBytes: 75, heldBytes: 5, heldBy: "open transaction" }),
     standing(1, { cleanBytes: 10, heldBytes: 3, failed: "a batch is damaged" }),

@@ -1,4 +1,7 @@
-/** The chart's alerts on disks and replication, evaluated by Prometheus' own promtool. Skipped where that is not on the PATH. */
+/**
+ * The chart's alerts on disks and replication, evaluated by Prometheus' promtool. Skipped if promtool is not on the
+ * PATH.
+ */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +26,10 @@ const rules = groups
       /Tier|NearlyFull|Corrupt|Scrub/.test(alert),
   );
 
-/** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
+/**
+ * @param freeGib the free space at each minute, on a disk with a 1 GiB reserve.
+ * @param firing the alerts expected at each minute
+ */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
   const series = (name: string, at: (minute: number) => number) => ({
     series: `kontiki_log_dir_${name}{job="kontiki"}`,
@@ -55,15 +61,16 @@ function expectFiring(input: readonly object[], firing: { readonly [minute: numb
   }
 }
 
-test.runIf(hasPromtool)("a disk that a steady rate fills in a day and a half warns more than a day before", () =>
-  evaluate((minute) => 100 - minute / 22, { 60: [], 180: [SLOW], 599: [SLOW] }),
+test.runIf(hasPromtool)(
+  "a disk that fills steadily in a day and a half raises a warning more than a day in advance",
+  () => evaluate((minute) => 100 - minute / 22, { 60: [], 180: [SLOW], 599: [SLOW] }),
 );
 
 test.runIf(hasPromtool)("a burst that fills a disk in two hours is critical while five sixths are still free", () =>
   evaluate((minute) => Math.max(0.9, 100 - Math.max(0, minute - 400) / 1.2), { 400: [], 421: [FAST], 599: [] }),
 );
 
-test.runIf(hasPromtool)("a disk on which retention frees a segment each hour is no alarm", () =>
+test.runIf(hasPromtool)("a disk on which retention frees a segment each hour raises no alert", () =>
   evaluate((minute) => 30 - (minute % 60) / 60, { 30: [], 155: [], 179: [], 359: [], 599: [] }),
 );
 
@@ -91,7 +98,7 @@ test.runIf(hasPromtool)("an idle catch-up alerts unless the follower is receivin
   expectFiring([idle, receiving(1)], { 20: [] });
 });
 
-test.runIf(hasPromtool)("leadership is skewed from a fifth of a broker's partitions on", () => {
+test.runIf(hasPromtool)("leadership skew alerts starting at a fifth of a broker's partitions", () => {
   const leaders = constant("replicas_leaders", 100);
   expectFiring([leaders, constant("partitions_not_preferred", 20)], { 14: [], 15: [SKEWED] });
   expectFiring([leaders, constant("partitions_not_preferred", 19)], { 20: [] });

@@ -1,6 +1,6 @@
 /**
- * What dashboards ask for: every name that a panel, a variable or a rule of Strimzi's dashboards for Kafka, KRaft, kafka_exporter and consumer lag queries, with the labels that they
- * choose or group by. Units are those of Kafka.
+ * Every metric that Strimzi's dashboards for Kafka, KRaft, kafka_exporter and consumer lag query in a panel, variable
+ * or rule, with the labels that they filter or group by. Units are the same as in Kafka.
  */
 export interface KnownName {
   readonly name: string;
@@ -100,7 +100,7 @@ export const KNOWN: readonly KnownName[] = [
   moving("kafka_consumergroup_lag_sum", ["consumergroup", "topic"], "records behind"),
 ];
 
-/** Asked for too, and not served, with the reason. */
+/** Metrics that dashboards query but Kontiki does not serve, with the reason. */
 export const LEFT_OUT: ReadonlyMap<string, string> = new Map([
   ["jvm_memory_bytes_used", "there is no JVM: nodejs_heap_size_used_bytes"],
   [

@@ -11,7 +11,7 @@ import { isFailure, Traffic } from "../../../src/broker/replication/topic-client
 import { labelText } from "../../../src/platform/world/metrics-interface.js";
 import { metricsIn, scrapeOf } from "./prometheus.js";
 
-test("quantiles of request times are right within a tenth, whatever their size", () => {
+test("request time quantiles are accurate within 10 percent at any magnitude", () => {
   const times = new Times();
   for (let ms = 1; ms <= 1000; ms++) times.record(ms);
   for (const share of [0.5, 0.95, 0.99])
@@ -23,7 +23,7 @@ test("quantiles of request times are right within a tenth, whatever their size",
   expect(quantileMs(new Times().buckets, 0.5)).toBeNull();
 });
 
-test("what came lately is what came since a minute ago, or since it was asked for last", () => {
+test("a recent count covers the last minute, or the time since the previous reading if that is longer", () => {
   let total = 0;
   const recent = new RateSamples(0, total);
   const lately = (nowMs: number) => total - recent.before(nowMs, () => total).totals;
@@ -31,12 +31,12 @@ test("what came lately is what came since a minute ago, or since it was asked fo
   expect(lately(30_000)).toBe(5);
   total = 8;
   expect(lately(61_000)).toBe(8);
-  expect(lately(90_000)).toBe(3); // of 30,000 on
+  expect(lately(90_000)).toBe(3); // Counted from 30,000 ms.
   total = 9;
   expect(lately(1_000_000)).toBe(1);
 });
 
-test("totals never fall, though topics go; what clients get over by themselves is no failure", () => {
+test("totals never decrease when topics are removed, and errors that clients retry are not failures", () => {
   const traffic = new Traffic();
   traffic.of("a").bytesIn += 7;
   traffic.of("b").bytesIn += 1;
@@ -81,7 +81,7 @@ function image(...leaders: readonly (number | null)[]): () => MetadataImage {
 const scrapePartitions = (replicas: readonly Replica[], image: () => MetadataImage, each = true) =>
   scrapeOf((meter) => observePartitions(meter, { replicas: () => replicas, image, byPartition: () => each }));
 
-test("leaders tell of partitions, every replica of its size, and the first leader of the topic", async () => {
+test("leaders report partitions, each replica reports its size, and the first leader reports the topic", async () => {
   const samples = await scrapePartitions([replica(0, "follower"), replica(1, "leader", [1, 2])], image(null, 1));
   const of = (name: string) =>
     samples.filter((one) => one.name === name).map(({ labels, value }) => [labels["partition"], value]);
@@ -93,12 +93,13 @@ test("leaders tell of partitions, every replica of its size, and the first leade
   expect(of("kafka_topic_partition_under_replicated_partition")).toEqual([["1", 1]]);
   expect(of("kafka_cluster_partition_atminisr")).toEqual([["1", 1]]);
   expect(of("kafka_cluster_partition_underminisr")).toEqual([["1", 0]]);
-  expect(of("kafka_topic_partitions")).toEqual([[undefined, 2]]); // partition 0 has no leader that could tell
+  // Partition 0 has no leader that could report the topic.
+  expect(of("kafka_topic_partitions")).toEqual([[undefined, 2]]);
   const other = await scrapePartitions([replica(1, "leader")], image(2, 1));
   expect(other.map(({ name }) => name)).not.toContain("kafka_topic_partitions");
 });
 
-test("by topic, what can be added up is, and the rest is left out", async () => {
+test("per-topic mode sums the additive metrics, and omits the rest", async () => {
   const many = Array.from({ length: 10_000 }, (_, i) => replica(i, "leader", i === 7 ? [1] : [1, 2, 3]));
   const samples = await scrapePartitions(many, image(1), false);
   const values = Object.fromEntries(samples.map(({ name, value }) => [name, value]));
@@ -113,7 +114,7 @@ test("by topic, what can be added up is, and the rest is left out", async () => 
   expect(values["kafka_topic_partition_leader"]).toBeUndefined();
 });
 
-test("a partition whose leader gives no answer has no lag, and neither has the sum that it belongs to", async () => {
+test("if a partition's leader does not respond, its lag and the sum that includes it are omitted", async () => {
   const offsets = (...values: readonly number[]) =>
     values.map((offset, partition) => ({ topic: "t", partition, value: { offset: BigInt(offset) } }));
   const groups = [
@@ -138,11 +139,11 @@ test("a partition whose leader gives no answer has no lag, and neither has the s
   expect(of("kafka_consumergroup_lag")).toEqual([
     ["g", 4],
     ["h", 0],
-  ]); // nobody is ahead of the end
+  ]); // An offset beyond the log end gives a lag of 0, not a negative lag.
   expect(of("kafka_consumergroup_lag_sum")).toEqual([["h", 0]]);
 });
 
-test("records that are deleted are no lag, and are counted by themselves where a group had not read them", async () => {
+test("deleted records do not count as lag, and are counted separately if a group had not read them", async () => {
   const at = (offset: bigint) => [{ topic: "t", partition: 0, value: { offset } }];
   const groups = [
     { id: "before", members: 0, offsets: at(4n), uncommitted: [] },
@@ -163,7 +164,7 @@ test("records that are deleted are no lag, and are counted by themselves where a
   expect(lost.map(({ labels, value }) => [labels["consumergroup"], value])).toEqual([["before", 6]]);
 });
 
-test("names of metrics are found in expressions, and nothing else is", () => {
+test("metric names, and nothing else, are extracted from expressions", () => {
   expect(
     metricsIn(
       'sum by (pod, x) (rate(a_total{job="b",c=~"d"}[5m])) > 1.5 * max(e) - on() group_right() f offset 30m or absent(g{h="i"})',

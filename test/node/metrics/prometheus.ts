@@ -1,9 +1,12 @@
-/** As much of Prometheus as tests need: a scrape, its text format, and which metrics an expression names. */
+/**
+ * The minimal subset of Prometheus that tests need: scraping, parsing the text format, and finding the metrics in an
+ * expression.
+ */
 import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 import type { Meter } from "../../../src/platform/world/metrics-interface.js";
 
-/** What a scrape shows of the metrics that `observe` adds. */
+/** Scrapes the metrics that `observe` registers. */
 export async function scrapeOf(observe: (meter: Meter) => void): Promise<readonly Sample[]> {
   const meter = new HostMeter();
   observe(meter);
@@ -21,7 +24,10 @@ export interface Scrape {
   readonly samples: readonly Sample[];
 }
 
-/** @throws for what Prometheus would refuse: a line that is none, a family told in two places, a series told twice */
+/**
+ * @throws for input that Prometheus would reject: a malformed line, a metric family split across two places, or a
+ * duplicate series
+ */
 export function parseScrape(text: string): Scrape {
   const types = new Map<string, string>();
   const samples: Sample[] = [];
@@ -62,7 +68,10 @@ const WORDS = new Set([
   "offset",
 ]);
 
-/** Names of metrics in an expression: what is neither a function, nor a word of the language, nor within braces, brackets or the list of a grouping. */
+/**
+ * Returns the metric names in an expression: identifiers that are not functions or keywords, and are not inside braces,
+ * brackets or a grouping's label list.
+ */
 export function metricsIn(expression: string): readonly string[] {
   const bare = expression
     .replaceAll(/"(?:[^"\\]|\\.)*"/g, "")

@@ -1,4 +1,4 @@
-/** What dashboards of Kafka's quotas query: these names, with these labels. */
+/** The metric names and labels that Kafka quota dashboards query. */
 import { expect, test } from "vitest";
 import { HostMeter } from "../../../src/platform/host/metrics/host-meter.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
@@ -14,7 +14,7 @@ async function read(clock: TestClock, quotas: ReturnType<typeof quotasWith>): Pr
     .filter((line) => line !== "" && !line.startsWith("#"));
 }
 
-test("clients that have a quota are told of, with their rate and how long they had to wait", async () => {
+test("clients with a quota are reported with their rate and throttle time", async () => {
   const clock = new TestClock();
   const quotas = quotasWith(clock, [
     { user: "alice", producer_byte_rate: 100 },
@@ -36,7 +36,7 @@ test("clients that have a quota are told of, with their rate and how long they h
   ]);
 });
 
-test("there is nothing without quotas, and no more than 500 clients with them", async () => {
+test("no metrics are reported without quotas, and at most 500 clients with quotas", async () => {
   const clock = new TestClock();
   expect(await read(clock, quotasWith(clock, []))).toEqual([]);
   const quotas = quotasWith(clock, [{ client: null, producer_byte_rate: 1 }]);

@@ -24,7 +24,7 @@ test("a leader reports what is in flight, held, acknowledged and expired", async
     [5, 5, "reject"],
   ]);
   await cluster.hand.sim.sleep(20_000);
-  await cluster.hand.end(); // simulated time would run on during a scrape
+  await cluster.hand.end(); // Stop the simulation, because simulated time would advance during a scrape.
   const scrape = (each: boolean) =>
     lines((meter) => observeShare(meter, { share: cluster.share(), byPartition: () => each }));
   expect(await scrape(true)).toEqual(
@@ -41,7 +41,7 @@ test("a leader reports what is in flight, held, acknowledged and expired", async
   expect(await scrape(false)).toContain("kafka_server_sharepartitionmetrics_inflightmessagecount g t 11");
 });
 
-test("lag leaves out what is done or deleted, and is missing where the end is unknown", async () => {
+test("lag excludes completed and deleted records, and is omitted if the end offset is unknown", async () => {
   const topicId = uuid("ZeXe46VvwiynJppx4Dodeg");
   const batch = (firstOffset: number, lastOffset: number, deliveryState: number) => ({
     firstOffset,

@@ -63,7 +63,7 @@ test("config.providers in a client file is not reported as unused", () => {
   expect(unusedNames(readClientFile(`${directory}/client`, {}).values)).toEqual([]);
 });
 
-/** Logs in at a broker whose password depends on the time. @returns the elapsed time, or the error */
+/** Authenticates to a broker whose password depends on the time. @returns the elapsed time, or the error */
 async function logIn(passwordAt: (nowMs: number) => string, Rejection = BadCredentials): Promise<number | string> {
   let nowMs = 0;
   const clock = { nowMs: () => nowMs, sleep: (ms: number) => Promise.resolve(void (nowMs += ms)) } as Clock;

@@ -140,7 +140,7 @@ describe("a renewal", () => {
     const node = await start(old);
     save(bad);
     advance(6_000);
-    expect(node.serving(old)).toEqual(ALL); // a handshake does not load untested files
+    expect(node.serving(old)).toEqual(ALL); // A handshake does not load files that have not been validated.
     await node.poll();
     expect(node.serving(old)).toEqual(rejecting);
     const finding = { code: "rejected", isProblem: true, detail: expect.stringContaining(reason) };

@@ -1,4 +1,4 @@
-/** SASL as settings files have it: what takes effect, and what stops the start with a line that says what to do. */
+/** SASL settings: which take effect, and which prevent startup with a message that says what to do. */
 import { describe, expect, test } from "vitest";
 import { ALLOWED_URLS, withAllowedUrls } from "../../../src/node/security/oauth-allowed-urls.js";
 import { readAdministrator, readSaslServing } from "../../../src/node/security/listener-sasl-settings.js";
@@ -42,7 +42,7 @@ test("defaults are Kafka's", () => {
   });
 });
 
-test("users of PLAIN, in the syntax of JAAS, on several lines and with quotes", () => {
+test("PLAIN users are parsed from JAAS syntax, across several lines and with quotes", () => {
   const jaas = `${PLAIN_MODULE}\n  username="admin" password="x"\n  user_alice="a;\\"b\\"=c"\n  user_bob='d';`;
   expect(serving({ "listener.name.clients.plain.sasl.jaas.config": jaas }).plainUsers).toEqual(
     new Map([
@@ -61,7 +61,7 @@ test("a mechanism of a listener has its own settings", () => {
   expect([maxReauthMs("PLAIN"), maxReauthMs("SCRAM-SHA-512")]).toEqual([3_000, 2_000]);
 });
 
-test("Kafka's own classes for OAUTHBEARER stand for what is built in", () => {
+test("Kafka's OAUTHBEARER classes map to the built-in implementation", () => {
   const name = "org.apache.kafka.common.security.oauthbearer";
   expect(
     serving({
@@ -73,7 +73,7 @@ test("Kafka's own classes for OAUTHBEARER stand for what is built in", () => {
   ).toEqual(["OAUTHBEARER"]);
 });
 
-test("keys may come in the clear from an address that is allowed by name, and the log says what that means", () => {
+test("keys may be fetched over plain HTTP from an explicitly allowed URL, with a warning in the log", () => {
   const { tokens, notes } = serving({
     ...BEARER,
     "sasl.oauthbearer.jwks.endpoint.url": "http://id:8080/certs",
@@ -83,7 +83,7 @@ test("keys may come in the clear from an address that is allowed by name, and th
   expect(notes).toEqual([expect.stringMatching(/the JWKS endpoint is not encrypted/)]);
 });
 
-test("Java's option for these addresses stands for the setting, which goes before it", () => {
+test("Java's system property for allowed URLs is honoured, but the setting takes precedence", () => {
   const java = new Map([["org.apache.kafka.sasl.oauthbearer.allowed.urls", "http://id/certs"]]);
   const allowed = (given: readonly (readonly [string, string])[], properties: ReadonlyMap<string, string>) =>
     withAllowedUrls(readSettings(new Map(given)).settings, properties).list(ALLOWED_URLS);
@@ -92,7 +92,7 @@ test("Java's option for these addresses stands for the setting, which goes befor
   expect(allowed([], new Map())).toEqual([]);
 });
 
-test("whom to trust where the keys of tokens are", () => {
+test("the trust store for the JWKS endpoint is read from the JAAS options", () => {
   const { certificate } = Authority.create();
   const module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
   const jaas = `${module} ssl.truststore.type="PEM" ssl.truststore.certificates="${certificate.replaceAll("\n", "\\n")}";`;
@@ -101,14 +101,14 @@ test("whom to trust where the keys of tokens are", () => {
   expect(serving(BEARER).tokens?.tls.current()).toEqual({ own: null, authorities: null });
 });
 
-test("what one should know is said, and does not stop anything", () => {
+test("risky or ineffective settings cause a note, but do not prevent startup", () => {
   expect(serving({}, "SASL_PLAINTEXT").notes).toEqual([expect.stringMatching(/passwords unencrypted/)]);
   expect(serving({ "sasl.mechanism.inter.broker.protocol": "PLAIN" }).notes).toEqual([
     expect.stringMatching(/sasl.mechanism.inter.broker.protocol has no effect in Kontiki/),
   ]);
 });
 
-describe("the start is refused", () => {
+describe("startup fails", () => {
   test.each<[string, { readonly [name: string]: string }, RegExp]>([
     [
       "Kerberos",
@@ -151,13 +151,13 @@ describe("the start is refused", () => {
     expect(() => serving(more)).not.toThrow(/s3cret/);
   });
 
-  test("the default, which is Kerberos", () => {
+  test("with the default mechanism, which is Kerberos", () => {
     const { settings } = readSettings(new Map([["listeners", "CLIENTS://:9092"]]));
     expect(() => readSaslServing(settings, "CLIENTS", "SASL_SSL")).toThrow(/add sasl.enabled.mechanisms=SCRAM-SHA-512/);
   });
 });
 
-test("an administrator is whole or missing", () => {
+test("an administrator needs both a user name and a password, or neither", () => {
   const read = (given: readonly (readonly [string, string])[]) =>
     readAdministrator(readSettings(new Map(given)).settings);
   expect(read([])).toBeNull();

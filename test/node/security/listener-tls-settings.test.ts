@@ -1,4 +1,4 @@
-/** TLS of listeners, from the settings to what is in force. */
+/** How listener TLS settings become the effective configuration. */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
@@ -35,7 +35,7 @@ function listener(more: Readonly<Record<string, string>> = {}) {
 beforeEach(() => save(authority.issue({ subject: "CN=old" })));
 
 describe("a listener with TLS", () => {
-  test("has its protocol in the broker's registration, and what its settings ask for", () => {
+  test("has its protocol in the broker's registration, and applies its settings", () => {
     const { advertised, security, tls } = listener({
       "ssl.client.auth": "required",
       "ssl.truststore.location": truststore,
@@ -51,14 +51,14 @@ describe("a listener with TLS", () => {
     expect(security.principalOf("CN=alice,O=Example")).toEqual({ type: "User", name: "CN=alice,O=Example" });
   });
 
-  test("clients are called what the rules make of their certificates, and nobody comes in without a name", () => {
+  test("principals come from the mapping rules, and a certificate that matches no rule is rejected", () => {
     const { security, tls } = listener({ "ssl.principal.mapping.rules": "RULE:^CN=(.*?),O=Example$/$1/" });
     expect(security.principalOf("CN=alice,O=Example")).toEqual({ type: "User", name: "alice" });
     expect(["CN=alice,O=Example", "CN=alice"].map((subject) => tls.admits?.(subject))).toEqual([true, false]);
     expect(() => listener({ "ssl.principal.mapping.rules": "RULE:a" })).toThrow("ssl.principal.mapping.rules: RULE:a");
   });
 
-  test("ciphers go by Java's names and by OpenSSL's", () => {
+  test("ciphers can be given by their Java or OpenSSL names", () => {
     const suites = [
       "TLS_AES_256_GCM_SHA384",
       "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
@@ -102,11 +102,12 @@ describe("certificates change while a node runs", () => {
     expect(tls.current().own?.chain).not.toBe(old.own?.chain);
   });
 
-  test("new files are taken, wrong ones leave the old in force until they are mended", () => {
+  test("new files are loaded, and invalid files leave the old certificates in use until they are fixed", () => {
     const { tls } = listener();
     const old = tls.current();
     wait();
-    expect(tls.current()).toBe(old); // the same object, of which the network has kept what it made
+    // The same object is returned, because the network layer caches what it builds from it.
+    expect(tls.current()).toBe(old);
 
     const next = authority.issue({ subject: "CN=next", untilHours: 48 });
     save(next);

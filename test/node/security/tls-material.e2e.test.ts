@@ -1,4 +1,4 @@
-/** Keys and certificates as people have them, and every mistake with its reason. */
+/** Keys and certificates in the formats that users have, and the error for each kind of mistake. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import * as fs from "node:fs";
@@ -35,7 +35,7 @@ const rsa = rsaRoot.issue({ key: "rsa", subject: "CN=rsa" });
 const subjects = (pem = "") =>
   (pem.match(/-----BEGIN[^]*?-----END CERTIFICATE-----/g) ?? []).map((text) => new X509Certificate(text).subject);
 
-/** A key as `type` has it. */
+/** Converts a key to the encoding `type`. */
 const keyAs = (pem: string, type: "pkcs1" | "pkcs8" | "sec1", passphrase?: string) =>
   createPrivateKey(pem)
     .export({
@@ -78,7 +78,7 @@ describe("key stores in PEM", () => {
     expect(own?.key).toBe(rsa.key);
   });
 
-  test("settings that hold the keys themselves", () => {
+  test("keys can be given inline in the settings", () => {
     const { own, authorities } = read({
       "ssl.keystore.key": one.key.replaceAll("\n", " "),
       "ssl.keystore.certificate.chain": one.chain.replaceAll("\n", " "),
@@ -88,7 +88,7 @@ describe("key stores in PEM", () => {
     expect(subjects(authorities ?? "")).toEqual(["CN=Root", "CN=RSA root"]);
   });
 
-  test("a folder as Kubernetes mounts a Secret", () => {
+  test("a directory in the layout of a mounted Kubernetes Secret is read", () => {
     const mount = path.join(folder, "mount");
     fs.mkdirSync(path.join(mount, "..2026"), { recursive: true });
     for (const [name, text] of [
@@ -130,40 +130,53 @@ describe("key stores in PKCS#12", () => {
   });
 
   const hasKeytool = spawnSync("keytool", ["-help"]).error === undefined;
-  test.skipIf(!hasKeytool)("of Java's keytool: a key of an elliptic curve, and authorities without any key", () => {
-    const [keys, trusted, jks] = ["keys.p12", "trust.p12", "old.jks"].map((name) => path.join(folder, name));
-    const keytool = (store: string, ...args: string[]) =>
-      execFileSync("keytool", [...args, "-keystore", store, "-storepass", "secret"], { stdio: "ignore" });
-    const made = ["-genkeypair", "-alias", "a", "-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=java"];
-    keytool(keys ?? "", ...made, "-storetype", "PKCS12");
-    for (const [i, { certificate }] of [root, rsaRoot].entries())
+  test.skipIf(!hasKeytool)(
+    "stores made by Java's keytool are read: an elliptic curve key, and CA certificates without a key",
+    () => {
+      const [keys, trusted, jks] = ["keys.p12", "trust.p12", "old.jks"].map((name) => path.join(folder, name));
+      const keytool = (store: string, ...args: string[]) =>
+        execFileSync("keytool", [...args, "-keystore", store, "-storepass", "secret"], { stdio: "ignore" });
+      const made = ["-genkeypair", "-alias", "a", "-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=java"];
+      keytool(keys ?? "", ...made, "-storetype", "PKCS12");
+      for (const [i, { certificate }] of [root, rsaRoot].entries())
+        keytool(
+          trusted ?? "",
+          "-importcert",
+          "-noprompt",
+          "-alias",
+          `ca${i}`,
+          "-file",
+          file(certificate),
+          "-storetype",
+          "PKCS12",
+        );
+      const settings = {
+        "ssl.keystore.location": keys ?? "",
+        "ssl.keystore.password": "secret",
+        "ssl.truststore.location": trusted ?? "",
+        "ssl.truststore.password": "secret",
+      };
+      const { own, authorities } = read(settings);
+      expect(subjects(own?.chain)).toEqual(["CN=java"]);
+      expect(authorities).toContain(root.certificate);
+      expect(authorities).toContain(rsaRoot.certificate);
       keytool(
-        trusted ?? "",
+        jks ?? "",
         "-importcert",
         "-noprompt",
         "-alias",
-        `ca${i}`,
+        "a",
         "-file",
-        file(certificate),
+        file(root.certificate),
         "-storetype",
-        "PKCS12",
+        "JKS",
       );
-    const settings = {
-      "ssl.keystore.location": keys ?? "",
-      "ssl.keystore.password": "secret",
-      "ssl.truststore.location": trusted ?? "",
-      "ssl.truststore.password": "secret",
-    };
-    const { own, authorities } = read(settings);
-    expect(subjects(own?.chain)).toEqual(["CN=java"]);
-    expect(authorities).toContain(root.certificate);
-    expect(authorities).toContain(rsaRoot.certificate);
-    keytool(jks ?? "", "-importcert", "-noprompt", "-alias", "a", "-file", file(root.certificate), "-storetype", "JKS");
-    expect(read({ ...settings, "ssl.truststore.location": jks ?? "" }).authorities).toBe(root.certificate);
-    expect(() => read({ ...settings, "ssl.truststore.password": "wrong" })).toThrow("the password is wrong");
-    keytool(keys ?? "", "-genseckey", "-alias", "b", "-keyalg", "AES", "-keysize", "128");
-    expect(() => read(settings)).toThrow("such as a secret key");
-  });
+      expect(read({ ...settings, "ssl.truststore.location": jks ?? "" }).authorities).toBe(root.certificate);
+      expect(() => read({ ...settings, "ssl.truststore.password": "wrong" })).toThrow("the password is wrong");
+      keytool(keys ?? "", "-genseckey", "-alias", "b", "-keyalg", "AES", "-keysize", "128");
+      expect(() => read(settings)).toThrow("such as a secret key");
+    },
+  );
 
   test.skipIf(!hasKeytool)("a key store with trusted entries does not trust the issuers of its key", () => {
     const store = file(pkcs12({ key: rsa.key, chain: rsa.chain + rsaRoot.certificate }, "secret"));
@@ -196,7 +209,7 @@ describe("JKS stores made by keytool", () => {
     expect([trusted(store("trust.jks")), trusted(store("rsa.jks"), "store-secret")]).toEqual([["CN=ca"], ["CN=rsa"]]);
   });
 
-  test("only this format has trust anchors other than roots by default", () => {
+  test("only JKS accepts non-root certificates as trust anchors by default", () => {
     const allows = (location: string) => read({ "ssl.truststore.location": location }).allowsPartialChains;
     expect([allows(store("rsa.jks")), allows(file(root.certificate))]).toEqual([true, undefined]);
   });
@@ -219,7 +232,7 @@ describe("JKS stores made by keytool", () => {
   });
 });
 
-describe("what is wrong is told", () => {
+describe("errors state the cause", () => {
   const expired = root.issue({ untilHours: -1 });
   const encrypted = keyAs(rsa.key, "pkcs8", "geheim") + rsa.chain;
   const p12 = file(pkcs12(rsa, "secret"));

@@ -28,7 +28,7 @@ test.each([1, 2, 3, 4, 5])("a history has the sums of what was counted in each s
   }
 });
 
-test("after the clock was set back, it begins anew", () => {
+test("a history restarts after the clock is set back", () => {
   const history = new CounterHistory(1);
   history.add(10_000_000, 0, 5);
   history.add(1_000_000, 0, 2);

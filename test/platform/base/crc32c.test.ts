@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { crc32c, crc32cParts, crc32cTable } from "../../../src/platform/base/crc32c.js";
 
-/** Bit by bit, from the polynomial alone. */
+/** A bitwise reference implementation, derived directly from the polynomial. */
 function slow(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {
@@ -15,7 +15,7 @@ function slow(bytes: Uint8Array): number {
 describe("crc32c", () => {
   test.each([
     ["", 0],
-    ["123456789", 0xe3069283], // the check value of the catalogue of CRCs
+    ["123456789", 0xe3069283], // The standard check value from the CRC catalogue.
     ["a", 0xc1d04330],
   ])("of %j is known", (text, sum) => {
     expect(crc32c(Buffer.from(text))).toBe(sum);
@@ -29,7 +29,7 @@ describe("crc32c", () => {
     expect(crc32c(bytes)).toBe(sum);
   });
 
-  test("both makings agree with the definition, at every length and alignment", () => {
+  test("both implementations agree with the definition, at every length and alignment", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(7), (bytes, skip) => {
         const view = bytes.subarray(Math.min(skip, bytes.length));
@@ -40,7 +40,7 @@ describe("crc32c", () => {
     );
   });
 
-  test("a sum goes on from a part, whichever making took the part", () => {
+  test("a checksum can be continued from a partial result of either implementation", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 5 }), (parts) => {
         expect(crc32cParts(parts)).toBe(slow(Buffer.concat(parts)));

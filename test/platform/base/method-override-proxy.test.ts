@@ -1,4 +1,4 @@
-/** An object with some members replaced: the others keep working on the object itself. */
+/** A proxy that overrides some members of an object. The other members still operate on the original object. */
 import { expect, test } from "vitest";
 import { override } from "../../../src/platform/base/method-override-proxy.js";
 
@@ -16,7 +16,7 @@ class Counter {
   }
 }
 
-test("replaced members are the new ones; methods and getters of the others reach private fields", () => {
+test("overridden members are replaced, and the other methods and getters can access private fields", () => {
   const counter = new Counter();
   const loud = override(counter, { describe: () => `AT ${counter.count}` });
   const { add } = loud;

@@ -4,7 +4,7 @@ import { backoffMs } from "../../../src/platform/base/backoff.js";
 import { bytesEqual, concatBytes, toHex } from "../../../src/platform/base/bytes.js";
 import { MinHeap } from "../../../src/platform/base/min-heap.js";
 
-test("a heap gives what was pushed in order, whatever comes between", () => {
+test("a heap returns items in sorted order, however pushes and pops are interleaved", () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.integer(), { nil: "pop" as const })), (acts) => {
       const heap = new MinHeap<number>((a, b) => a < b);

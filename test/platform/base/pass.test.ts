@@ -6,12 +6,12 @@ function stage() {
   const ran: string[] = [];
   const pass = new TurnPass((fn) => planned.push(fn));
   const step = (at: Stage, then?: () => void) => pass.step(at, () => (ran.push(at), then?.()));
-  /** @returns what ran in it */
+  /** @returns the steps that ran in this turn */
   const turn = () => (planned.splice(0).forEach((fn) => fn()), ran.splice(0));
   return { planned, step, turn };
 }
 
-test("steps run once, by their stages, in one callback", () => {
+test("steps run once, in stage order, in one callback", () => {
   const { planned, step, turn } = stage();
   const steps = (["sync", "answer", "write", "send", "feed"] as const).map((at) => step(at));
   for (const ask of [...steps, ...steps]) ask();
@@ -20,7 +20,7 @@ test("steps run once, by their stages, in one callback", () => {
   expect(planned).toHaveLength(0);
 });
 
-test("a later stage is reached in the same pass, an earlier one and the same one in the next", () => {
+test("a later stage runs in the same pass, and an earlier or the same stage in the next pass", () => {
   const { step, turn } = stage();
   const [write, send] = [step("write"), step("send")];
   let rounds = 0;

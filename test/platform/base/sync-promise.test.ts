@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { andThen, SyncPromise } from "../../../src/platform/base/sync-promise.js";
 
-test("a value is passed on within the call that brings it, whether its taker came before or after", () => {
+test("a value is delivered synchronously, whether its consumer registers before or after it is settled", () => {
   const seen: number[] = [];
   const [before, after] = [new SyncPromise<number>(), new SyncPromise<number>()];
   before.map((n) => n * 2).take((n) => seen.push(n));
@@ -11,7 +11,7 @@ test("a value is passed on within the call that brings it, whether its taker cam
   expect(seen).toEqual([2, 4]);
 });
 
-test("it can be awaited more than once, and has no second taker", async () => {
+test("a Later can be awaited more than once, but rejects a second consumer", async () => {
   const later = new SyncPromise<string>();
   const both = Promise.all([later, later]);
   later.settle("a");
@@ -19,7 +19,7 @@ test("it can be awaited more than once, and has no second taker", async () => {
   expect(() => later.take(() => undefined)).toThrow("one taker");
 });
 
-test("andThen stays with the kind that it is given", async () => {
+test("andThen returns the same kind of result as its input", async () => {
   expect(andThen(1, String)).toBe("1");
   expect(andThen(new SyncPromise<number>(), String)).toBeInstanceOf(SyncPromise);
   await expect(andThen(Promise.resolve(1), String)).resolves.toBe("1");

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { table } from "../../../src/platform/base/terminal-table.js";
 
-test("numbers line up on the right, words on the left, nothing trails", () => {
+test("numbers are right-aligned, words are left-aligned, and lines have no trailing spaces", () => {
   expect(
     table(
       ["TOPIC", "COUNT", "NOTE"],
@@ -13,11 +13,11 @@ test("numbers line up on the right, words on the left, nothing trails", () => {
   ).toBe(["TOPIC           COUNT  NOTE", "a                   1  x", "longer-name  12345678"].join("\n"));
 });
 
-test("without rows there is the head alone", () => {
+test("a table without rows has only its header", () => {
   expect(table(["A", "B"], [])).toBe("A  B");
 });
 
-test("what is not there stands under the numbers; wide letters take two columns, signs that would break a line one", () => {
+test("a dash aligns with numbers, wide characters take two columns, and control characters take one", () => {
   expect(
     table(
       ["GROUP", "LAG", "STATE"],
@@ -29,7 +29,7 @@ test("what is not there stands under the numbers; wide letters take two columns,
   ).toEqual(["GROUP   LAG  STATE", "店舗      -  x", "a\ufffdb    1234  y"]);
 });
 
-test("a figure with its unit is a number, too", () => {
+test("a number with a unit is aligned as a number", () => {
   expect(
     table(
       ["TIME", "WHO"],

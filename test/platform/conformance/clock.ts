@@ -17,17 +17,17 @@ export function describeClock(name: string, make: MakeMaking): void {
             if (fired.length === delays.length) latest.resolve();
           }),
         );
-        // Creation takes time of its own, so that only clearly different delays are sure to be ordered by deadline.
+        // Creating timers takes time, so only clearly different delays are guaranteed to fire in deadline order.
         await latest.promise;
         for (const { at, i } of fired) expect(at - startMs).toBeGreaterThanOrEqual(delays[i] ?? 0);
         const order = fired.map(({ i }) => i);
-        expect(order.indexOf(4)).toBeLessThan(order.indexOf(5)); // equal delays: by creation
+        expect(order.indexOf(4)).toBeLessThan(order.indexOf(5)); // Timers with equal delays fire in creation order.
         expect(order.indexOf(1)).toBeLessThan(order.indexOf(8));
         expect(order.indexOf(0)).toBeLessThan(order.indexOf(9));
         expect(order.at(-1)).toBe(6);
       }));
 
-    test("a timer that is late to be created but due earlier fires first", () =>
+    test("a timer that is created later but due earlier fires first", () =>
       within(make, async (making) => {
         const { clock } = await making.world();
         const order: string[] = [];
@@ -41,7 +41,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect(order).toEqual(["short", "long"]);
       }));
 
-    test("what one timer resolves comes before the next timer that is due", () =>
+    test("promises that one timer resolves continue before the next due timer fires", () =>
       within(make, async (making) => {
         const { clock } = await making.world();
         const order: string[] = [];
@@ -68,7 +68,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         const fired: number[] = [];
         const timers = Array.from({ length: 5000 }, (_, i) => clock.after(i % 3, () => fired.push(i)));
         const extra = clock.after(4, () => fired.push(-2));
-        clock.after(4, () => extra.cancel()); // too late: it fired just before
+        clock.after(4, () => extra.cancel()); // This cancellation is too late: `extra` has just fired.
         const victim = { cancel: () => undefined as void };
         clock.after(4, () => victim.cancel());
         victim.cancel = clock.after(4, () => fired.push(-1)).cancel;
@@ -76,7 +76,7 @@ export function describeClock(name: string, make: MakeMaking): void {
           if (i % 100 !== 0) timer.cancel();
         });
         await clock.sleep(10);
-        timers[0]?.cancel(); // no effect once fired
+        timers[0]?.cancel(); // Cancelling a timer that has fired has no effect.
         expect(fired.sort((a, b) => a - b)).toEqual([-2, ...Array.from({ length: 50 }, (_, i) => i * 100)]);
       }));
 
@@ -99,7 +99,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect(order).toEqual(["event", "promise", "soon 1", "soon 2", "soon of soon"]);
       }));
 
-    test("yield gives timers their turn", () =>
+    test("yield lets due timers fire", () =>
       within(make, async (making) => {
         const { clock } = await making.world();
         let fired = false;
@@ -112,7 +112,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect(fired).toBe(true);
       }));
 
-    test("time goes forward in fractions, and wall time is whole milliseconds of our era", () =>
+    test("monotonic time advances in fractions of a millisecond, and wall time is a plausible integer", () =>
       within(make, async (making) => {
         const { clock } = await making.world();
         const before = clock.nowMs();
@@ -139,7 +139,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect(() => dead.clock.soon(() => undefined)).toThrow(Halted);
       }));
 
-    test("what a callback throws halts its own World and no other", () =>
+    test("an exception in a callback halts only its own World", () =>
       within(make, async (making) => {
         const [dead, living] = [await making.world(), await making.world()];
         dead.clock.after(1, () => {

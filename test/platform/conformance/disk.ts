@@ -20,7 +20,7 @@ function thrown(act: () => unknown): unknown {
 
 export function describeDisk(name: string, make: MakeMaking): void {
   describe(`Disk: ${name}`, () => {
-    test("reads back what was written, by every way of reading, like one growing array", () =>
+    test("every read method returns what was written, as if the file were one growing array", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         const write = fc.record({
@@ -65,7 +65,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         );
       }));
 
-    test("one write takes more parts than the system's vector holds", () =>
+    test("one write accepts more buffers than the system's I/O vector limit", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         const file = disk.open("many", { create: true });
@@ -93,7 +93,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(reader.readAt(2, into)).toBe(0);
       }));
 
-    test("a link is a second name of the same file, and a listing says so while there are two", () =>
+    test("a hard link is a second name of the same file, and a listing shows it while both names exist", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         await disk.makeDirectory("links");
@@ -109,7 +109,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(text(await disk.readFile("links/b"))).toBe("one");
       }));
 
-    test("a read beyond the end is short or nothing", () =>
+    test("a read beyond the end is short or empty", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         const file = disk.open("short", { create: true });
@@ -120,7 +120,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(await file.read(0, new Uint8Array(0))).toBe(0);
       }));
 
-    test("what cannot be opened says why", () =>
+    test("a failed open reports its cause", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         await disk.makeDirectory("folder");
@@ -142,18 +142,18 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(file.size()).toBe(0);
       }));
 
-    test("a closed file refuses everything, but a read and a sync under way finish", () =>
+    test("a closed file rejects all calls, but a read and a sync in progress complete", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         const file = disk.open("closing", { create: true });
         file.writeAt(0, [bytes("kept")]);
         const into = new Uint8Array(4);
-        // More of them than there are threads, so that some have not even begun when their file is closed.
+        // Start more operations than there are threads, so that some have not begun when their file is closed.
         const others = Array.from({ length: 60 }, (_, i) => disk.open(`closing-${i}`, { create: true }));
         const underWay = Promise.all([...others, file].flatMap((one) => [one.sync(), one.read(0, into)]));
         for (const one of others) one.close();
         file.close();
-        file.close(); // twice is once
+        file.close(); // Closing is idempotent.
         expect((await underWay).at(-1)).toBe(4);
         expect(text(into)).toBe("kept");
         for (const act of [
@@ -167,7 +167,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(codeOf(await faultOf(file.sync()))).toBe("closed");
       }));
 
-    test("many syncs and reads at once all finish", () =>
+    test("many concurrent syncs and reads all complete", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         const files = Array.from({ length: 40 }, (_, i) => disk.open(`f${i}`, { create: true }));
@@ -177,11 +177,11 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(await Promise.all(reads)).toEqual(files.map(() => 1));
       }));
 
-    test("folders list their entries by name, with kind and size", () =>
+    test("directories list their entries by name, with kind and size", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         await disk.makeDirectory("a/b/c");
-        await disk.makeDirectory("a/b"); // it is there already
+        await disk.makeDirectory("a/b"); // The directory already exists.
         for (const name of ["b2", "B", "b10", "é"]) disk.open(`a/${name}`, { create: true }).writeAt(0, [bytes(name)]);
         expect((await disk.list("a")).map(({ name, kind, bytes }) => ({ name, kind, bytes }))).toEqual([
           { name: "B", kind: "file", bytes: 1 },
@@ -200,7 +200,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect((await disk.list(".")).map((entry) => entry.name)).toEqual(["a"]);
       }));
 
-    test("a folder tells when its files were written last", () =>
+    test("a directory listing has the modification times of its files", () =>
       within(make, async (making) => {
         const { disk, clock } = await making.world();
         const times = async () => (await disk.list(".")).map((entry) => entry.modifiedMs);
@@ -209,7 +209,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         file.writeAt(0, [bytes("one")]);
         await disk.makeDirectory("folder");
         const [writtenMs = 0, folderMs] = await times();
-        expect(Math.abs(writtenMs - fromMs)).toBeLessThan(5_000); // a disk's clock goes by ticks
+        expect(Math.abs(writtenMs - fromMs)).toBeLessThan(5_000); // File timestamps have a coarse granularity.
         expect(folderMs).toBe(0);
         await clock.sleep(50);
         file.readAt(0, new Uint8Array(3));
@@ -219,7 +219,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect((await times())[0]).toBeGreaterThan(writtenMs);
       }));
 
-    test("names are moved, replaced and removed", () =>
+    test("files can be renamed, replaced and removed", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         await disk.makeDirectory("d/e");
@@ -229,7 +229,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         replaced.writeAt(0, [bytes("2")]);
         replaced.close();
         await disk.rename("d/one", "d/two");
-        file.writeAt(1, [bytes("!")]); // an open file keeps its content, whatever it is called
+        file.writeAt(1, [bytes("!")]); // An open handle still refers to the same file after a rename.
         file.close();
         expect([text(await disk.readFile("d/one")), text(await disk.readFile("d/two"))]).toEqual([null, "1!"]);
         await disk.rename("d", "moved");
@@ -255,7 +255,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(text(into)).toBe("still here");
       }));
 
-    test("an atomic replacement leaves the new content and nothing beside it", () =>
+    test("an atomic replacement leaves the new content and no temporary file", () =>
       within(make, async (making) => {
         const { disk } = await making.world();
         for (const content of ["first", "2", ""]) {
@@ -266,7 +266,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(codeOf(await faultOf(writeFileAtomically(disk, "absent/state", bytes("x"))))).toBe("missing");
       }));
 
-    test("a lock has one holder, within a World and between two, until it is released or its holder halts", () =>
+    test("a lock has one holder, within and across Worlds, until it is released or its holder halts", () =>
       within(make, async (making) => {
         const first = await making.world({ disk: "same" });
         const second = await making.world({ disk: "same" });
@@ -285,7 +285,7 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(await first.disk.lock("lock")).not.toBeNull();
       }));
 
-    test("tells free space and which boot this is", () =>
+    test("reports free space and the boot id", () =>
       within(make, async (making) => {
         const [one, two] = [await making.world(), await making.world()];
         expect(await one.disk.freeBytes(".")).toBeGreaterThan(0);

@@ -2,13 +2,13 @@ import { describe, expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { type Making } from "./making.js";
 
-/** @param lines what the making's loggers have written, one object a line, in order */
+/** @param lines returns what the implementation's loggers have written, one object per line, in order */
 export function describeLogger(
   name: string,
   make: () => Promise<{ readonly making: Making; lines(): readonly { readonly [field: string]: unknown }[] }>,
 ): void {
   describe(`Logger: ${name}`, () => {
-    test("a line has its level, its message and its fields, and those of the loggers it came through", async () => {
+    test("a line has its level, message and fields, and the fields of its parent loggers", async () => {
       const { making, lines } = await make();
       try {
         const { logger } = await making.world();
@@ -30,7 +30,7 @@ export function describeLogger(
       }
     });
 
-    test("an error is written with its facts and its cause", async () => {
+    test("an error is written with its properties and its cause", async () => {
       const { making, lines } = await make();
       try {
         const { logger } = await making.world();
@@ -44,7 +44,7 @@ export function describeLogger(
       }
     });
 
-    test("a dead World says no more", async () => {
+    test("a halted World logs nothing more", async () => {
       const { making, lines } = await make();
       try {
         const { logger, halt } = await making.world();

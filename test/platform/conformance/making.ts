@@ -1,11 +1,14 @@
-/** What a making of the World brings to a conformance suite. The Node making is test/platform/host/making.ts. */
+/**
+ * What an implementation of the World provides to a conformance suite. The Node implementation is
+ * test/platform/host/making.ts.
+ */
 import { expect } from "vitest";
 import type { World } from "../../../src/platform/world/world.js";
 
 export interface Making {
   /** A new World. Worlds with the same `disk` name share their files, as a node and its next incarnation do. */
   world(options?: { readonly disk?: string }): Promise<World>;
-  /** Drives until `work` settles: a simulator moves its time here. */
+  /** Runs until `work` settles. A simulator advances its time here. */
   run<T>(work: () => Promise<T>): Promise<T>;
   /** Halts every World and removes every file. */
   end(): Promise<void>;
@@ -13,7 +16,7 @@ export interface Making {
 
 export type MakeMaking = () => Promise<Making>;
 
-/** Runs `work` with a fresh making and ends it afterwards. */
+/** Runs `work` with a fresh implementation, and cleans up afterwards. */
 export async function within(make: MakeMaking, work: (making: Making) => Promise<void>): Promise<void> {
   const making = await make();
   try {
@@ -23,20 +26,20 @@ export async function within(make: MakeMaking, work: (making: Making) => Promise
   }
 }
 
-/** A promise from outside, to be settled by a callback. */
+/** A promise that a callback resolves from outside. */
 export function later<T = void>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
   let resolve: (value: T) => void = () => undefined;
   const promise = new Promise<T>((settle) => (resolve = settle));
   return { promise, resolve };
 }
 
-/** Waits for a condition by turns of the clock, with an end. */
+/** Polls a condition on the World's clock, with a timeout. */
 export async function until(world: World, holds: () => boolean): Promise<void> {
   for (let i = 0; i < 5000 && !holds(); i++) await world.clock.sleep(1);
   expect(holds()).toBe(true);
 }
 
-/** That none of these settles while another World lives on for a while. */
+/** Asserts that none of the promises settles while another World keeps running for a while. */
 export async function expectNeverSettled(living: World, promises: readonly Promise<unknown>[]): Promise<void> {
   let settled = 0;
   for (const promise of promises)
@@ -48,7 +51,7 @@ export async function expectNeverSettled(living: World, promises: readonly Promi
   expect(settled).toBe(0);
 }
 
-/** What a rejected promise was rejected with. */
+/** Returns the reason of a rejected promise. */
 export async function faultOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     () => "no fault",

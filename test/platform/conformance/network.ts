@@ -11,7 +11,7 @@ import { expectNeverSettled, faultOf, later, type MakeMaking, until, within } fr
 
 const HOST = "127.0.0.1";
 
-/** Gathers what a connection tells. */
+/** Records the data and events of a connection. */
 class Ear {
   readonly chunks: Buffer[] = [];
   finished = false;
@@ -20,7 +20,8 @@ class Ear {
   ends = 0;
 
   constructor(readonly connection: Connection) {
-    connection.onData((chunk) => this.chunks.push(Buffer.from(chunk))); // a lent chunk is copied to be kept
+    // The chunk is only borrowed, so it must be copied.
+    connection.onData((chunk) => this.chunks.push(Buffer.from(chunk)));
     connection.onFinish(() => {
       this.finished = true;
       this.finish.resolve();
@@ -48,7 +49,7 @@ async function pairOf(
   return { listener, near, far: await accepted.promise };
 }
 
-/** Bytes that tell their place. */
+/** A byte pattern in which each byte depends on its position. */
 function pattern(length: number): Buffer {
   const bytes = Buffer.alloc(length);
   for (let i = 0; i < length; i++) bytes[i] = (i * 31 + (i >> 8)) & 255;
@@ -57,7 +58,7 @@ function pattern(length: number): Buffer {
 
 export function describeNetwork(name: string, make: MakeMaking): void {
   describe(`Network: ${name}`, () => {
-    test("bytes arrive in order and whole, both ways, then each side's finish", () =>
+    test("bytes arrive complete and in order in both directions, followed by each side's finish", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
@@ -88,14 +89,14 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect(far.connection.remote).toEqual(near.connection.local);
       }));
 
-    test("writes are kept, lent and released once each, in order", () =>
+    test("written buffers are borrowed, and each is released exactly once, in order", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
         const released: number[] = [];
         for (let i = 0; i < 50; i++) near.connection.write([Buffer.from([i])], () => released.push(i));
-        near.connection.write([], () => released.push(50)); // nothing to send is released too
-        expect(released).toEqual([]); // never within the call
+        near.connection.write([], () => released.push(50)); // An empty write is released too.
+        expect(released).toEqual([]); // Buffers are never released synchronously.
         await until(world, () => released.length === 51);
         await until(world, () => far.heard.length === 50);
         expect(released).toEqual(Array.from({ length: 51 }, (_, i) => i));
@@ -103,7 +104,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect(near.connection.queuedBytes()).toBe(0);
       }));
 
-    test("a receiver that pauses makes the sender's queue grow until it is told to wait, and drain tells it to go on", () =>
+    test("a paused receiver causes backpressure on the sender, and drain lets the sender resume", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
@@ -127,7 +128,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect([drained, near.connection.queuedBytes()]).toEqual([1, 0]);
       }));
 
-    test("destroy drops the connection: the far side hears of the end, what was lent comes back, later writes go nowhere", () =>
+    test("destroy ends the connection for the peer, releases borrowed buffers, and discards later writes", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
@@ -147,7 +148,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect([near.ends, far.ends]).toEqual([1, 1]);
       }));
 
-    test("who goes on writing to a connection that the other side dropped is told of a reset", () =>
+    test("writing to a connection that the peer has dropped causes a reset", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
@@ -160,20 +161,20 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect(await near.end.promise).toBe("reset");
       }));
 
-    test("a chunk is overwritten after its callback, so it is copied by who keeps it", () =>
+    test("a chunk is overwritten after its callback, so a receiver that keeps it must copy it", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { near, far } = await pairOf(world);
         let seen = 0;
         far.connection.onData((chunk) => {
           seen += chunk.length;
-          chunk.fill(0); // the receiver may even write into it
+          chunk.fill(0); // The receiver may even modify the chunk.
         });
         near.connection.write([pattern(500_000)]);
         await until(world, () => seen === 500_000);
       }));
 
-    test("nothing is delivered before the turn of the hand-over ends", () =>
+    test("nothing is delivered until the event loop turn that hands over the connection has ended", () =>
       within(make, async (making) => {
         const world = await making.world();
         const listener = await world.network.listen({ host: HOST, port: 0 }, (connection) => {
@@ -187,7 +188,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         expect(ear.heard.toString()).toBe("greeting");
       }));
 
-    test("a closed listener refuses dials and leaves its connections alone; its port can be taken again", () =>
+    test("a closed listener refuses new connections, keeps existing ones, and frees its port", () =>
       within(make, async (making) => {
         const world = await making.world();
         const { listener, near, far } = await pairOf(world);
@@ -209,7 +210,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         });
       }));
 
-    test("a dial by a name that nobody has ends as unresolved", () =>
+    test("connecting to an unknown name fails as unresolved", () =>
       within(make, async (making) => {
         const { network } = await making.world();
         const fault = await faultOf(
@@ -236,7 +237,7 @@ export function describeNetwork(name: string, make: MakeMaking): void {
         await Promise.race([near.finish.promise, near.end.promise]);
         await expectNeverSettled(living, awaited);
         expect([far.ends, released]).toEqual([0, 0]);
-        expect(near.heard.length).toBe(0); // it was still queued
+        expect(near.heard.length).toBe(0); // The data was still queued when the World halted.
         const { connection } = far;
         for (const act of [
           () => connection.write([pattern(1)]),

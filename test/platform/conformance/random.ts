@@ -5,7 +5,7 @@ import { type MakeMaking, within } from "./making.js";
 
 export function describeRandom(name: string, make: MakeMaking): void {
   describe(`Random: ${name}`, () => {
-    test("below stays below and reaches every number of a small range", () =>
+    test("below stays under its bound and reaches every number of a small range", () =>
       within(make, async (making) => {
         const { random } = await making.world();
         const seen = new Set(Array.from({ length: 1000 }, () => random.below(6)));
@@ -17,13 +17,13 @@ export function describeRandom(name: string, make: MakeMaking): void {
         }
       }));
 
-    test("below refuses ranges that it does not have", () =>
+    test("below rejects unsupported ranges", () =>
       within(make, async (making) => {
         const { random } = await making.world();
         for (const end of [0, -1, 1.5, 2 ** 32 + 1, NaN]) expect(() => random.below(end)).toThrow();
       }));
 
-    test("a fraction is from 0 to below 1 and spreads", () =>
+    test("a fraction is at least 0, below 1, and spread over that range", () =>
       within(make, async (making) => {
         const { random } = await making.world();
         const drawn = Array.from({ length: 1000 }, () => random.fraction());
@@ -49,7 +49,7 @@ export function describeRandom(name: string, make: MakeMaking): void {
         expect(random.uuidLong()).not.toBe(random.uuidLong());
       }));
 
-    test("bytes are as many as asked, and the caller's own", () =>
+    test("bytes returns the requested length, in a buffer that the caller owns", () =>
       within(make, async (making) => {
         const { random } = await making.world();
         const [a, b] = [random.bytes(32), random.bytes(32)];

@@ -4,14 +4,14 @@ import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { later, until } from "./making.js";
 
-/** Two roles, of which the first serves at `address` and the second opens streams to it. */
+/** Two Worlds: the server listens at `address`, and the client opens streams to it. */
 export interface RpcMaking {
   readonly server: World;
   readonly client: World;
   readonly address: RpcAddress;
-  /** How the server's machine knows the client's; the host of `address` if left out. */
+  /** The client's host as the server sees it. The default is the host of `address`. */
   readonly clientHost?: string;
-  /** Where nobody listens; null if the carrier has no such place. */
+  /** An address without a listener, or null if the transport has no such address. */
   readonly nobody: RpcAddress | null;
   run<T>(work: () => Promise<T>): Promise<T>;
   end(): Promise<void>;
@@ -57,7 +57,10 @@ async function pairOf(making: RpcMaking): Promise<{ readonly near: Ear; readonly
   return { near, far };
 }
 
-/** Says hello until it has got through: a served method of another thread is known there a little later, and before that nobody is found. */
+/**
+ * Retries until a stream reaches the server. A method that another thread serves becomes known after a short delay, and
+ * is unreachable until then.
+ */
 async function reached(making: RpcMaking, method: string, accepted: Promise<unknown>): Promise<Ear> {
   for (let tries = 0; tries < 1_000; tries++) {
     const near = new Ear(making.client.rpc.open(making.address, method));
@@ -79,7 +82,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
   };
 
   describe(`Rpc: ${name}`, () => {
-    test("messages keep their bounds and order, both ways, empty and large ones too", () =>
+    test("messages keep their boundaries and order in both directions, including empty and large ones", () =>
       within(async (making) => {
         const { near, far } = await pairOf(making);
         const large = new Uint8Array(3_000_000).map((_, i) => i % 251);
@@ -94,7 +97,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
         expect(near.lines).toEqual(Array.from({ length: 500 }, (_, i) => `back ${i}`));
       }));
 
-    test("each side knows where the other is", () =>
+    test("each side knows the other's address", () =>
       within(async (making) => {
         const { near, far } = await pairOf(making);
         expect(near.stream.remote).toEqual(making.address);
@@ -123,7 +126,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
         );
       }));
 
-    test("a message is the receiver's own, and sending takes nothing from the sender", () =>
+    test("the receiver owns its copy of a message, and the sender's buffer stays usable", () =>
       within(async (making) => {
         const { near, far } = await pairOf(making);
         const message = bytes("shared?");
@@ -145,7 +148,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
           closer.stream.close();
           closer.stream.close();
           closer.stream.send(bytes("too late"));
-          expect(closer.ends).toBe(0); // never within the call
+          expect(closer.ends).toBe(0); // The end is never reported synchronously.
           expect(await other.end.promise).toBe("closed");
           expect(await closer.end.promise).toBe("closed");
           expect(other.heard.length - before).toBe(200);
@@ -156,7 +159,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
         }));
     }
 
-    test("a sender that is faster than the way is told to wait, and drain tells it to go on", () =>
+    test("a sender that is faster than the transport gets backpressure, and drain lets it resume", () =>
       within(async (making) => {
         const { near, far } = await pairOf(making);
         let drained = 0;
@@ -177,12 +180,12 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
       within(async (making) => {
         const early = new Ear(making.client.rpc.open(making.address, METHOD));
         early.stream.send(bytes("anybody?"));
-        expect(early.ends).toBe(0); // the callbacks come first
+        expect(early.ends).toBe(0); // The end is reported asynchronously, so that callbacks can be registered first.
         expect(await early.end.promise).toBe("unreachable");
         await pairOf(making);
       }));
 
-    test("an address where nobody listens ends as refused, each time anew and at once", () =>
+    test("every attempt to reach an address without a listener is refused immediately", () =>
       within(async (making) => {
         if (making.nobody === null) return;
         for (let i = 0; i < 3; i++) {
@@ -194,7 +197,7 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
       }));
 
     for (const who of ["server", "client"] as const) {
-      test(`when the ${who} halts, the other side sees "reset" and the dead one nothing more`, () =>
+      test(`when the ${who} halts, the other side sees a reset and the halted side sees nothing more`, () =>
         within(async (making) => {
           const { near, far } = await pairOf(making);
           const [dead, living] = who === "server" ? [far, near] : [near, far];

@@ -10,13 +10,13 @@ import {
 /** Every order of magnitude is as likely as any other. */
 const anyMs = fc.tuple(fc.nat(9_999), fc.nat(8)).map(([digits, power]) => digits * 10 ** power);
 
-test("a number without a unit counts what the caller says, or is refused", () => {
+test("a number without a unit uses the caller's default unit, or is rejected", () => {
   expect(parseDuration("1.5", { bareUnit: "s" })).toBe(1_500);
   expect(parseDuration("1_500", { bareUnit: "ms" })).toBe(1_500);
   expect(parseDuration("1500")).toBe(null);
 });
 
-test.each(["", " ", "-1", "-1s", "s", "1h30", "1h and", "1.5.2s", "5 constructor"])("%j is no duration", (text) =>
+test.each(["", " ", "-1", "-1s", "s", "1h30", "1h and", "1.5.2s", "5 constructor"])("%j is not a duration", (text) =>
   expect(parseDuration(text, { bareUnit: "s" })).toBe(null),
 );
 
@@ -43,7 +43,7 @@ test.each([
   [750_000, "12.5 min"],
 ])("a measured %d ms is printed as %s", (ms, text) => expect(measuredDurationText(ms)).toBe(text));
 
-test("what is printed is parsed again, and is off by less than its last digit", () => {
+test("a printed duration parses back with an error of less than its last digit", () => {
   const property = fc.property(anyMs, (ms) => {
     const text = durationText(ms);
     const lastDigitMs = ms >= 1_000 && ms < 10_000 ? 100 : parseDuration(text.replace(/[\d.]+/, "1"));

@@ -1,4 +1,7 @@
-/** Options, cluster.yaml and the test kit read one grammar, which takes what each released parser took. */
+/**
+ * CLI options, cluster.yaml and the test kit share one grammar, which accepts everything that each released parser
+ * accepted.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { duration, latency, longDuration } from "../../../src/cli/option-value-parsers.js";
@@ -61,10 +64,10 @@ const advance = orNull((text) => durationMs(text, "advance"));
 const setting = (name: string) => (text: string) => amountOf(name, text);
 const releasedSetting = (unit: number | "bytes") => (text: string) => released.amount(unit, text);
 
-/** The one exception: cluster.yaml and the kit read the months of `6M15d` as minutes, which was a wrong result. */
+/** The only exception: cluster.yaml and the test kit wrongly parsed the months in `6M15d` as minutes. */
 const hasMonthsBeforeDays = (text: string) => /[\d\s]M\d.*(?<![a-z])[dwDW]/.test(text);
 
-describe("what a released parser took has the same value", () => {
+describe("input that a released parser accepted keeps its value", () => {
   test.each<[place: string, texts: fc.Arbitrary<string>, before: Parser, now: Parser]>([
     ["--wait", durations, released.duration, orNull(duration)],
     ["--over", durations, released.latency, orNull(latency)],
@@ -83,7 +86,7 @@ describe("what a released parser took has the same value", () => {
   });
 });
 
-test("cluster.yaml takes no number that it refused, such as 1.000, which may be a thousand", () => {
+test("cluster.yaml still rejects the numbers that it rejected, such as 1.000, which may mean a thousand", () => {
   const numbers = fc.sample(number, { seed: 1, numRuns: 2_000 });
   for (const parse of [wholeNumber, setting("retention.ms"), setting("retention.bytes")])
     expect(numbers.map(parse)).toEqual(numbers.map(released.wholeNumber));
@@ -107,11 +110,11 @@ test("6M is six minutes for a wait, which cannot last a month", () => {
 });
 
 test.each(["6M", "6 M", "6M 15d", "6M15d", "6M2W", "1d6M", "6mo", "6 months", "1y"])(
-  "%s is refused wherever months may be meant",
+  "%s is rejected wherever months may be meant",
   (text) => expect(FOR_LONG_SPANS.map((parse) => parse(text))).toEqual([null, null, null, null]),
 );
 
-test("--keep-within refuses a bare number, and 6m15d, which begins with months in restic", () => {
+test("--keep-within rejects a bare number, and 6m15d, where restic reads the m as months", () => {
   for (const text of ["30", "0d", "6m15d", "6m 2w"]) expect(() => longDuration(text)).toThrow("write months as days");
   expect(longDuration("180d")).toBe(180 * 86_400_000);
 });

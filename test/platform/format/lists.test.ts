@@ -6,7 +6,7 @@ test("a list is split at commas, without spaces and empty items", () => {
   expect(["", " , ", "a", " a, b c ,,0"].map(commaList)).toEqual([[], [], ["a"], ["a", "b c", "0"]]);
 });
 
-test("a list in a sentence has an and before its last item, or counts what is left out", () => {
+test("a list in a sentence has 'and' before its last item, or counts the omitted items", () => {
   expect([[], [1], [1, 2], [1, 2, 3]].map(listed)).toEqual(["", "1", "1 and 2", "1, 2 and 3"]);
   expect([2, 3].map((most) => someNames(["a", "b", "c"], most))).toEqual(["a, b and 1 more", "a, b, c"]);
 });

@@ -1,6 +1,6 @@
 /**
- * The parsers of the released builds, from before there was one grammar. They do not change: what they took must keep
- * its value. Each returns null for a text that it refused.
+ * The parsers of released builds, from before the common grammar. Do not change them: any input that they accepted must
+ * keep its value. Each returns null for input that it rejected.
  */
 
 const OPTION_UNITS: { readonly [unit: string]: number } = {
@@ -61,7 +61,7 @@ export function kitDuration(given: string): number | null {
   return ms <= 100 * 365 * 86_400_000 ? ms : null;
 }
 
-/** A setting in cluster.yaml. @param unit the milliseconds that its name counts, or "bytes" */
+/** A setting in cluster.yaml. @param unit the setting's unit in milliseconds, or "bytes" */
 export function amount(unit: number | "bytes", given: string): string | null {
   const text = given.trim();
   if (text.length > 60) return null;

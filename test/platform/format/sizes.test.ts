@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { briefSizeText, exactSizeText, parseSize, sizeText } from "../../../src/platform/format/sizes.js";
 
-test("amounts of data as people read them", () =>
+test("sizes are printed in human-readable units", () =>
   expect([0, 1_023, 1_024, 52_428_800, 1_610_612_736, 163_840].map(sizeText)).toEqual([
     "0 bytes",
     "1023 bytes",
@@ -12,11 +12,11 @@ test("amounts of data as people read them", () =>
     "160 KiB",
   ]));
 
-test.each(["", "-1", "MiB", "50 miles", "1.5.2", "1,5M", "5 iB", "1e"])("%j is no size", (text) =>
+test.each(["", "-1", "MiB", "50 miles", "1.5.2", "1,5M", "5 iB", "1e"])("%j is not a size", (text) =>
   expect(parseSize(text)).toBe(null),
 );
 
-test("what is printed is parsed again, and is off by a twentieth at most", () => {
+test("a printed size parses back with an error of at most 5 percent", () => {
   const anyBytes = fc.tuple(fc.nat(4_095), fc.nat(41)).map(([digits, power]) => digits * 2 ** power);
   const property = fc.property(anyBytes, (bytes) => {
     for (const text of [sizeText(bytes), briefSizeText(bytes)])

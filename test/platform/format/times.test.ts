@@ -15,7 +15,7 @@ test.each(["UTC", "Asia/Kolkata", "America/St_Johns"])("a time that is printed i
 });
 
 test("a time as the console prints it is parsed again, in the machine's zone", () => {
-  vi.stubEnv("TZ", "Asia/Kolkata"); // it has no hour that comes twice
+  vi.stubEnv("TZ", "Asia/Kolkata"); // This zone has no daylight saving time, so no local time is ambiguous.
   const property = fc.property(anyTime, (ms) => {
     expect(parseTime(dateTimeText(ms))).toEqual({ sinceMs: ms, isLocal: true });
   });

@@ -1,10 +1,13 @@
-/** Copies dist/platform into a temporary directory, for what runs in other threads and processes. */
+/** Copies dist/platform into a temporary directory, for code that runs in other threads and processes. */
 import * as fs from "node:fs";
 import * as path from "node:path";
 
 export interface Built {
   readonly folder: string;
-  /** Writes a script beside the compiled folders and returns its path. `require("./host/….js")` works in it. */
+  /**
+   * Writes a script next to the compiled directories, and returns its path. The script can use
+   * `require("./host/….js")`.
+   */
   script(name: string, text: string): string;
   remove(): void;
 }
@@ -12,7 +15,7 @@ export interface Built {
 const root = path.resolve(__dirname, "../../..");
 
 export function buildHost(): Built {
-  const cache = path.join(root, "node_modules", ".cache"); // below node_modules, where the packages are found
+  const cache = path.join(root, "node_modules", ".cache"); // The copy is under node_modules, so that packages resolve.
   fs.mkdirSync(cache, { recursive: true });
   const folder = fs.mkdtempSync(path.join(cache, "host-test-"));
   fs.writeFileSync(path.join(folder, "package.json"), '{"type":"commonjs"}');

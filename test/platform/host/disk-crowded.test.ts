@@ -1,9 +1,12 @@
-/** Who waits for a descriptor holds up nobody else: syncs need none, and acknowledgements wait for them. */
+/**
+ * An operation that waits for a file descriptor must not block other operations: syncs need no descriptor, and
+ * acknowledgements depend on syncs.
+ */
 import * as fs from "node:fs";
 import { expect, test, vi } from "vitest";
 import { hostMaking } from "./making.js";
 
-test("while folders cannot be opened files are synced", async () => {
+test("files are synced while directories cannot be opened", async () => {
   const making = await hostMaking();
   const refusal = vi
     .spyOn(fs.promises, "readdir")

@@ -10,28 +10,29 @@ import { blockBytesByDf, blockBytesOf, space } from "../../../src/platform/host/
 const EXT4 = 0xef53;
 const FUSE = 0x65735546;
 
-test("free space is counted in the blocks of the file system, not in those of a good write", () => {
+test("free space is counted in the file system's blocks, not in its preferred I/O size", () => {
   expect(blockBytesOf({ type: EXT4, bsize: 4_096 })).toBe(4_096);
   expect(blockBytesOf({ type: FUSE, bsize: 1 << 20, frsize: 4_096 })).toBe(4_096);
-  expect(blockBytesOf({ type: FUSE, bsize: 1 << 20 })).toBeNull(); // an older Node does not tell
+  expect(blockBytesOf({ type: FUSE, bsize: 1 << 20 })).toBeNull(); // Older Node versions do not report frsize.
 });
 
-test("what df says is read, whatever the device and the folder are called", () => {
+test("the output of df is parsed, whatever the device and the mount point are called", () => {
   const said = (line: string) => `Filesystem     1024-blocks      Used Available Capacity Mounted on\n${line}\n`;
   expect(blockBytesByDf(said("grpcfuse   976797816 157703540 803678340   17% /src"), 244_199_454)).toBe(4_096);
   expect(blockBytesByDf(said("//nas/my files 12 34   100  40   60  40% /mnt/a 5 b"), 200)).toBe(512);
   expect([blockBytesByDf("", 1), blockBytesByDf(said("nothing"), 1)]).toEqual([null, null]);
 });
 
-test.skipIf(process.platform === "win32")("it is what df says", async () => {
+test.skipIf(process.platform === "win32")("the measured free space matches df", async () => {
   const said = execFileSync("df", ["-Pk", tmpdir()], { encoding: "utf8" });
   const [, totalKib, freeKib] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%/.exec(said) ?? [];
   const { freeBytes, totalBytes } = await space(tmpdir());
   expect(Math.abs(totalBytes - Number(totalKib) * 1024)).toBeLessThan(1 << 20);
-  expect(Math.abs(freeBytes - Number(freeKib) * 1024)).toBeLessThan(1 << 30); // others write meanwhile
+  // Other processes may write in the meantime.
+  expect(Math.abs(freeBytes - Number(freeKib) * 1024)).toBeLessThan(1 << 30);
 });
 
-test("a disk whose sync hangs stays silent, however often its room is measured", async () => {
+test("measuring free space does not reset the stall time of a disk whose sync hangs", async () => {
   const traffic = new IoScheduler(new HostLifetime(() => undefined), "raft");
   void traffic.run("sync", "a file", () => new Promise(() => undefined));
   await new Promise((resolve) => setTimeout(resolve, 20));

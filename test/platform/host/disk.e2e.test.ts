@@ -8,18 +8,19 @@ import { hostMaking, makeHost } from "./making.js";
 describeDisk("Node, data", makeHost);
 describeDisk("Node, raft", () => hostMaking({ syncClass: "raft" }));
 
-test("a disk is silent while it owes answers and gives none: one answer ends that, though others are still owed", async () => {
+test("a disk counts as stalled while pending calls get no response, and any response resets that time", async () => {
   const making = await hostMaking();
   try {
     const { disk } = await making.world({ disk: "d" });
     expect(disk.silentMs).toBe(0);
     const pipe = path.join(making.root, "d", "pipe");
     execFileSync("mkfifo", [pipe]);
-    const owed = disk.readFile("pipe"); // hangs until somebody writes
+    const owed = disk.readFile("pipe"); // The read blocks until the pipe is written to.
     while (disk.silentMs < 50) await new Promise((resolve) => setTimeout(resolve, 5));
     const askedMs = performance.now();
     await disk.exists(".");
-    expect(disk.silentMs).toBeLessThanOrEqual(performance.now() - askedMs + 1); // it counts from that answer
+    // The stall time restarts at that response.
+    expect(disk.silentMs).toBeLessThanOrEqual(performance.now() - askedMs + 1);
     fs.writeFileSync(pipe, "");
     await owed;
     expect(disk.silentMs).toBe(0);

@@ -7,7 +7,7 @@ afterEach(() => {
   Object.assign(process.stderr, { isTTY: error });
 });
 
-test("a file of errors has no columns, whatever standard output is", () => {
+test("redirected standard error has no column width, even if standard output is a terminal", () => {
   Object.assign(process.stdout, { isTTY: true });
   Object.assign(process.stderr, { isTTY: false });
   expect(errorColumns()).toBeNull();

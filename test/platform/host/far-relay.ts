@@ -1,18 +1,19 @@
 /**
- * A relay on the loopback that makes a server far away: what passes arrives later, in order, and no faster than the link carries it.
+ * A loopback relay that simulates a distant server: data arrives delayed, in order, and limited to the link's
+ * bandwidth.
  *
  *     client ── relay: half a round trip each way ── server
  */
 import * as net from "node:net";
 
 export interface Link {
-  /** From a question to its answer, beyond what both ends need for them. */
+  /** The round-trip delay that the link adds, excluding processing time at both ends. */
   readonly roundTripMs: number;
-  /** In each direction, shared by all connections; as much as there is if left out. */
+  /** The bandwidth in each direction, shared by all connections. Unlimited by default. */
   readonly bytesPerSecond?: number;
 }
 
-/** Bytes of one direction that wait for the link before the sender is told to wait, as a router's queue does. */
+/** The bytes that may be queued in one direction before the sender gets backpressure, like a router's queue. */
 const QUEUE_BYTES = 256 << 10;
 /** On a slow link the first bytes of a read arrive long before its last. */
 const PACKET_BYTES = 1_500;
@@ -20,7 +21,7 @@ const PACKET_BYTES = 1_500;
 export class FarRelay {
   readonly #sockets = new Set<net.Socket>();
   readonly #server: net.Server;
-  /** Since it was made. */
+  /** The total since the relay was created. */
   bytes = 0;
   readonly there: Direction;
   readonly back: Direction;
@@ -38,7 +39,7 @@ export class FarRelay {
     });
   }
 
-  /** @param target a port of this machine, asked for at each connection */
+  /** @param target returns the local port to forward to, and is called for each connection */
   static async start(link: Link, target: () => number, port = 0, host = "127.0.0.1"): Promise<FarRelay> {
     const relay = new FarRelay(link, target);
     await new Promise<void>((resolve, reject) => {
@@ -84,7 +85,7 @@ export class FarRelay {
         () => void to.end(),
       ),
     );
-    from.on("error", () => undefined); // its close tells
+    from.on("error", () => undefined); // The close event handles the failure.
     from.on("close", () => {
       this.#sockets.delete(from);
       way.pass(
@@ -97,14 +98,14 @@ export class FarRelay {
 }
 
 class Direction {
-  /** When the link has carried all that it was given. */
+  /** The time at which the link will have transmitted all queued bytes. */
   #freeAtMs = 0;
   readonly #underWay: (() => void)[] = [];
   #held: (() => void)[] | null = null;
 
   constructor(readonly link: Link) {}
 
-  /** Nothing arrives until `release`. */
+  /** Holds back all data until `release`. */
   hold(): void {
     this.#held ??= [];
   }
@@ -115,10 +116,11 @@ class Direction {
     for (const arrived of held) arrived();
   }
 
-  /** @param sent the link has room again; @param arrived later than that */
+  /** @param sent called when the link has transmitted the bytes @param arrived called half a round trip later */
   pass(bytes: number, sent: () => void, arrived: () => void): void {
     const { bytesPerSecond = Infinity, roundTripMs } = this.link;
-    const nowMs = performance.now(); // A second reading would turn 10 ms into 9.999, which timers truncate to 9.
+    // Read the clock only once: a second reading would turn 10 ms into 9.999, which timers truncate to 9.
+    const nowMs = performance.now();
     this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + (bytes * 1000) / bytesPerSecond;
     const waitMs = this.#freeAtMs - nowMs;
     if (waitMs < 1) sent();

@@ -1,4 +1,4 @@
-/** A process that can open no file more has a disk that is as good as before. */
+/** Running out of file descriptors is not a disk failure. */
 import { describe, expect, test } from "vitest";
 import { diskFault } from "../../../src/platform/host/disk/file-error-mapping.js";
 import { FileDescriptorBudget, openFilesShare } from "../../../src/platform/host/disk/file-descriptor-budget.js";
@@ -6,7 +6,7 @@ import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.j
 
 const failure = (code: string) => Object.assign(new Error(`${code}: it cannot be`), { code });
 
-/** Something that works only when somebody has closed a file `closings` times. */
+/** An operation that succeeds only after files have been closed `closings` times. */
 function crowdedUntil(closings: number) {
   const life = new HostLifetime(() => undefined);
   const room = new FileDescriptorBudget(life);
@@ -19,7 +19,7 @@ function crowdedUntil(closings: number) {
   return { life, room, act };
 }
 
-describe("a file that cannot be opened since too many are", () => {
+describe("a file that cannot be opened because too many files are open", () => {
   test("is opened when others were closed", async () => {
     const once = crowdedUntil(1);
     expect(once.room.now(once.act)).toBe("after 1");
@@ -28,7 +28,7 @@ describe("a file that cannot be opened since too many are", () => {
     for (const { life } of [once, thrice]) life.halt("done");
   });
 
-  test("is one want of many: half of the others is closed once, not once for each that waits", async () => {
+  test("shares one eviction with other waiters: half of the open files are closed once, not per waiter", async () => {
     const { life, room, act } = crowdedUntil(1);
     expect(new Set(await Promise.all(Array.from({ length: 32 }, () => room.soon(async () => act()))))).toEqual(
       new Set(["after 1"]),
@@ -36,7 +36,7 @@ describe("a file that cannot be opened since too many are", () => {
     life.halt("done");
   });
 
-  test("is refused at once where nobody may wait, and never opened for a dead node", async () => {
+  test("fails immediately in a synchronous call, and is never opened for a halted node", async () => {
     const { life, room, act } = crowdedUntil(2);
     expect(() => room.now(act)).toThrow("EMFILE");
     const later = room.soon(async () => {
@@ -46,7 +46,7 @@ describe("a file that cannot be opened since too many are", () => {
     await expect(later).rejects.toThrow("halted");
   });
 
-  test("is no failed disk, and whoever reads of it knows what helps", () => {
+  test("is not reported as a failed disk, and the error says how to raise the limit", () => {
     for (const code of ["EMFILE", "ENFILE"])
       expect(diskFault(failure(code), "a")).toMatchObject({
         code: "crowded",
@@ -56,7 +56,7 @@ describe("a file that cannot be opened since too many are", () => {
   });
 });
 
-test("other errors are nobody's to mend", () => {
+test("other errors are not retried", () => {
   const { life, room } = crowdedUntil(0);
   let tries = 0;
   expect(() =>
@@ -69,5 +69,5 @@ test("other errors are nobody's to mend", () => {
   life.halt("done");
 });
 
-test("logs take half of what a process may open", () =>
+test("logs may use half of the process's open file limit", () =>
   expect([openFilesShare(1_024), openFilesShare(1), openFilesShare(null)]).toEqual([512, 1, Infinity]));

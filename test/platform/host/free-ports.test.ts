@@ -8,7 +8,7 @@ import { freePorts, isPortFree } from "../../../src/platform/host/network/free-p
 const IPV6 = Object.values(networkInterfaces()).some((one) => one?.some(({ address }) => address === "::1") === true);
 
 test.each(["127.0.0.1", ...(IPV6 ? ["::1"] : [])])(
-  "a port of localhost is free only if it is free at both addresses: taken at %s",
+  "a localhost port is free only if it is free at both addresses: in use at %s",
   async (address) => {
     const [port = 0] = await freePorts(1);
     expect(await isPortFree("localhost", port)).toBe(true);
@@ -25,7 +25,7 @@ test.each(["127.0.0.1", ...(IPV6 ? ["::1"] : [])])(
   },
 );
 
-test("two callers get different ports before either binds them, all from the block that this worker holds", async () => {
+test("two callers get different ports from this worker's block, even before either binds them", async () => {
   const [first = 0, end = 0] = String(process.env["TEST_KONTIKI_PORTS"]).split("-").map(Number);
   const ports = [...(await freePorts(100)), ...(await freePorts(100))];
   expect(new Set(ports).size).toBe(200);

@@ -24,7 +24,7 @@ async function serve(count: number, fails = false) {
   return { seen, port: server.port, get };
 }
 
-test("clients that stop reading or leave while they wait get few pieces, and release their turn", async () => {
+test("clients that stop reading or leave while queued get few chunks, and release their turn", async () => {
   const { seen, port, get } = await serve(64);
   const sockets = [];
   for (const requests of [1, 2]) {
@@ -35,7 +35,7 @@ test("clients that stop reading or leave while they wait get few pieces, and rel
   }
   for (const socket of sockets) {
     await once(socket.destroy(), "close");
-    await fetch(`http://127.0.0.1:${port}/`, { method: "HEAD" }); // the server has noticed by then
+    await fetch(`http://127.0.0.1:${port}/`, { method: "HEAD" }); // After this round trip, the server has noticed.
   }
   expect(await get()).toBe(64 * PIECE.length);
   expect(seen.pieces - 64).toBeLessThan(32);

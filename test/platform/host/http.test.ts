@@ -8,7 +8,7 @@ import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js
 
 const ok = (body: string): HttpReply => ({ status: 200, contentType: "text/plain", body });
 
-test("answers GET on known paths and refuses the rest", async () => {
+test("answers GET on known paths and rejects everything else", async () => {
   const routes = {
     "/live": () => ok("live\n"),
     "/ready": () => Promise.resolve({ status: 503, contentType: "application/json", body: '{"ready":false}' }),
@@ -36,7 +36,7 @@ test("answers GET on known paths and refuses the rest", async () => {
   }
 });
 
-test("a command is taken from this machine alone, and from nobody who speaks for others", async () => {
+test("a command is accepted only from localhost, and not through a proxy", async () => {
   const given: string[] = [];
   const server = await serveHttp({
     host: "127.0.0.1",
@@ -48,10 +48,11 @@ test("a command is taken from this machine alone, and from nobody who speaks for
     (await fetch(`http://127.0.0.1:${server.port}${path}`, { method, headers })).status;
   try {
     const own = { "x-kontiki-command": "1" };
-    expect(await say("/stop?end=true", {})).toBe(403); // as a form on any page can
+    expect(await say("/stop?end=true", {})).toBe(403); // A form on any web page could send this request.
     for (const name of ["origin", "x-forwarded-for", "via", "forwarded", "l5d-client-id"])
       expect(await say("/stop", { ...own, [name]: "http://elsewhere" })).toBe(403);
-    if (process.platform === "linux") expect(await sayFrom("127.0.0.6", server.port, own)).toBe(403); // elsewhere loopback has one address
+    // On other systems, loopback has only one address.
+    if (process.platform === "linux") expect(await sayFrom("127.0.0.6", server.port, own)).toBe(403);
     expect([await say("/live", own), await say("/stop", own, "GET"), await say("/constructor", own)]).toEqual([
       405, 404, 405,
     ]);
@@ -65,7 +66,7 @@ test("a command is taken from this machine alone, and from nobody who speaks for
   }
 });
 
-/** As the proxy of a service mesh passes on what is said to a pod. */
+/** Sends a request the way a service mesh proxy forwards traffic to a pod. */
 function sayFrom(localAddress: string, port: number, headers: Record<string, string>): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     http
@@ -78,13 +79,13 @@ function sayFrom(localAddress: string, port: number, headers: Record<string, str
   });
 }
 
-test("the process tells of itself in a scrape", async () => {
+test("a scrape includes the metrics of the process", async () => {
   const meter = new HostMeter();
   observeProcess(meter);
   observeThread(meter, "main");
   const scrape = async () => Buffer.concat(await prometheusText([await meter.scrape()])).toString();
   const blockedMs = 120;
-  await new Promise((resolve) => setTimeout(resolve, 60)); // it samples
+  await new Promise((resolve) => setTimeout(resolve, 60)); // Let the event loop monitor start sampling.
   for (const end = performance.now() + blockedMs; performance.now() < end;);
   await new Promise((resolve) => setTimeout(resolve, 60));
   const text = await scrape();
@@ -94,5 +95,6 @@ test("the process tells of itself in a scrape", async () => {
     Number(/^nodejs_eventloop_lag_max_seconds\{thread="main"\} (.*)$/m.exec(scraped)?.[1]);
   const late = longestLag(text);
   expect(late).toBeGreaterThan((blockedMs - 25) / 1000);
-  await expect.poll(async () => longestLag(await scrape()), { timeout: 30_000 }).toBeLessThan(late); // a scrape resets it
+  // A scrape resets the maximum.
+  await expect.poll(async () => longestLag(await scrape()), { timeout: 30_000 }).toBeLessThan(late);
 });

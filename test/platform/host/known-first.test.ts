@@ -1,4 +1,7 @@
-/** Where a name led last is dialled while it is asked for anew, by sockets and by streams. Loopback addresses stand for pods, and the look-up is a mock that can fall silent. */
+/**
+ * Sockets and RPC streams connect to a name's last known address while the name is resolved again. Loopback addresses
+ * represent pods, and the DNS lookup is a mock that can stop responding.
+ */
 import type { LookupAddress } from "node:dns";
 import * as net from "node:net";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -17,7 +20,10 @@ vi.mock("../../../src/platform/host/real-timers.js", async (original) => ({
   sleep: (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs)),
 }));
 
-/** From here on no timer of a second or more fires, ours or gRPC's: whatever waits for one waits for ever. */
+/**
+ * From here on, no timer of a second or more fires, including gRPC's, so anything that depends on such a timer waits
+ * forever.
+ */
 function stopLongTimers(): void {
   const start = globalThis.setTimeout;
   const spy = vi
@@ -34,7 +40,7 @@ const [OLD, NEW] = [at("127.0.0.2"), at("127.0.0.3")];
 const testWithPods = test.skipIf(process.platform === "darwin");
 const METHOD = "t.T/Who";
 
-/** What a name server says of every name; null: nothing, for ever. */
+/** The DNS response for every name. With null, the lookup never completes. */
 let says: readonly LookupAddress[] | null = null;
 let delayMs = 0;
 let names: NameResolver;
@@ -56,7 +62,7 @@ afterEach(async () => {
   await making.end();
 });
 
-/** A pod: streams to it are answered with its address. */
+/** Starts a simulated pod, which responds to streams with its own address. */
 async function pod({ address }: LookupAddress, port = 0): Promise<RpcHub> {
   const hub = await RpcHub.start({ listen: { host: address, port } });
   ends.push(() => hub.close());
@@ -96,7 +102,7 @@ testWithPods("a node that was found once is dialled within moments while no name
   expect([await dial(), await who(port)]).toEqual([OLD.address, OLD.address]);
   says = null;
   stopLongTimers();
-  const another = await dialler(); // a new channel, as after a connection that broke
+  const another = await dialler(); // A new channel, as after a broken connection.
   expect([await dial(), await who(port), await another(port)]).toEqual([OLD.address, OLD.address, OLD.address]);
   const anew = await faultOf(network.connect({ host: "pod", port, timeoutMs: 100, forceNew: true }));
   expect(anew).toMatchObject({ code: "timed-out" });
@@ -132,7 +138,8 @@ testWithPods(
 
     await pod(OLD, port);
     says = [OLD];
-    await expect.poll(() => who(port)).toBe(OLD.address); // on the channel that is open to the new one
+    // This uses the channel that is still open to the new address.
+    await expect.poll(() => who(port)).toBe(OLD.address);
   },
 );
 
@@ -178,7 +185,7 @@ testWithPods("streams do not wait for an address that is silent once the name le
   expect(await who(port)).toBe(NEW.address);
 });
 
-/** Dials by a table: what is not in it is silent for ever. */
+/** Connects with outcomes from a table. An address that is not in the table never responds. */
 async function dialled(table: { readonly [address: string]: "connects" | "refuses" }, answerMs: number) {
   const tried: string[] = [];
   await names.resolve("pod");
@@ -207,13 +214,13 @@ test.each([
   [100, { "127.0.0.2": "refuses", "127.0.0.3": "connects" }, ["127.0.0.2", "127.0.0.3"], "127.0.0.3"],
   [100, { "127.0.0.2": "refuses", "127.0.0.3": "refuses" }, ["127.0.0.2", "127.0.0.3"], "refused: 127.0.0.3"],
 ] as const)(
-  "an answer after %i ms that names a new address, %j: tried %j, and %s",
+  "a DNS response after %i ms with a new address, and outcomes %j: tries %j, and ends with %s",
   async (ms, table, tried, result) => {
     expect(await dialled(table, ms)).toEqual({ tried, result });
   },
 );
 
-test("an address that refuses is told soon while no name server answers", async () => {
+test("a refused connection is reported promptly while no name server responds", async () => {
   await names.resolve("pod");
   says = null;
   const { network } = await making.world();
@@ -221,7 +228,7 @@ test("an address that refuses is told soon while no name server answers", async 
   expect(await faultOf(network.connect({ host: "pod", port: 1, timeoutMs: 2_000 }))).toMatchObject({ code: "refused" });
 });
 
-test("a name that does not exist any more leads nowhere, and the oldest answers make room", () => {
+test("the DNS cache drops a name that no longer exists, and evicts its oldest entries", () => {
   const known = new DnsCache<string>(2);
   for (const name of ["a", "b", "a", "c"]) known.note(name, [name]);
   expect(["a", "b", "c"].map((name) => known.of(name))).toEqual([["a"], [], ["c"]]);

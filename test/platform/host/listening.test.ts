@@ -12,7 +12,7 @@ const IPV6 = Object.values(os.networkInterfaces()).some(
 );
 const LOOPBACK = IPV6 ? ["127.0.0.1", "::1"] : ["127.0.0.1"];
 
-test("an empty host is every interface, localhost both of its addresses, and IPv6 is left out where there is none", () => {
+test("an empty host means every interface, localhost both of its addresses, and IPv6 only if available", () => {
   const both = ["127.0.0.1", "::1", "10.0.0.7"];
   expect([addressesOf("", both), addressesOf("localhost", both), addressesOf("LocalHost", both)]).toEqual([
     ["::"],
@@ -32,7 +32,7 @@ const LISTENERS: readonly (readonly [host: string, answering: readonly string[]]
   ...LOOPBACK.map((host) => [host, [host]] as const),
 ];
 
-test("others are told a node's name with the port that it got", async () => {
+test("a node advertises its name with the port that it was assigned", async () => {
   const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: 0 }, self: { host: "broker1", port: 0 } });
   try {
     expect(hub.port).toBeGreaterThan(0);
@@ -87,7 +87,7 @@ test.each(LISTENERS)("a listener at '%s' answers at %j", async (host, answering)
   }
 });
 
-test.runIf(IPV6)("localhost is had whole or not at all", async () => {
+test.runIf(IPV6)("listening on localhost binds both of its addresses or neither", async () => {
   const making = await hostMaking();
   const { network } = await making.world();
   const taken = await network.listen({ host: "::1", port: 0 }, () => undefined);
@@ -98,7 +98,8 @@ test.runIf(IPV6)("localhost is had whole or not at all", async () => {
     await expect(RpcHub.start({ listen: { host: "localhost", port: taken.port } })).rejects.toMatchObject({
       code: "address-in-use",
     });
-    await (await network.listen({ host: "127.0.0.1", port: taken.port }, () => undefined)).close(); // what it had was given back
+    // The failed attempts have released the IPv4 address.
+    await (await network.listen({ host: "127.0.0.1", port: taken.port }, () => undefined)).close();
   } finally {
     await making.end();
   }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { logFormat } from "../../../src/platform/host/logging/log-format-setting.js";
 import { humanReadable } from "../../../src/platform/host/logging/logger.js";
 
-test("lines are for people on a terminal and for programs elsewhere, unless one says which", () => {
+test("logs are human-readable on a terminal and machine-readable elsewhere, unless a format is set", () => {
   expect([
     logFormat(undefined, true),
     logFormat("", false),
@@ -12,7 +12,7 @@ test("lines are for people on a terminal and for programs elsewhere, unless one 
   ]).toEqual(["text", "json", "json", "text", null]);
 });
 
-test("a node by itself says in words when it is ready and when it stops, whichever node a line is about", () => {
+test("a standalone node prints readable lines when it is ready and when it stops, with its node id", () => {
   const shown: string[] = [];
   const line = humanReadable((text) => shown.push(text));
   line('{"level":"info","time":"2026-01-02T03:04:05.678Z","node":4,"event":"node-ready","ms":812,"msg":"ready"}\n');

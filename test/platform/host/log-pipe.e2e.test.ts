@@ -1,11 +1,14 @@
-/** The log of a process whose reader is slow, stalled or gone: it gets what it takes, and the process ends all the same. */
+/**
+ * Logging to a pipe whose reader is slow, stalled or gone: the reader gets as much as it reads, and the process still
+ * exits.
+ */
 import { once } from "node:events";
 import { type ChildProcess, spawn } from "node:child_process";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Built, buildHost } from "./built.js";
 
 const END_MAX_MS = 10_000;
-const LINES = 3_000; // more than a pipe holds
+const LINES = 3_000; // More than fits in a pipe buffer.
 
 let built: Built;
 let script: string;
@@ -13,7 +16,7 @@ const children: ChildProcess[] = [];
 
 beforeAll(() => {
   built = buildHost();
-  // Logs so many lines, says "ready" elsewhere, and ends with a last one when it is told to.
+  // Logs the given number of lines, prints "ready" on another stream, and on request logs a final line and exits.
   script = built.script(
     "logs.cjs",
     `const { openLog } = require("./host/logging/logger.js");
@@ -34,7 +37,9 @@ afterAll(() => {
   built.remove();
 });
 
-/** @param reader  a command for the shell; who has started the process waits for the process alone */
+/**
+ * @param reader a shell command that reads the log. The caller waits only for the logging process, not for the reader.
+ */
 async function logTo(
   reader: string,
   lines: number,
@@ -58,7 +63,7 @@ async function logTo(
   };
 }
 
-test("all lines come, in order, the last one too", async () => {
+test("all lines arrive in order, including the last one", async () => {
   const process = await logTo("cat", LINES);
   expect(await process.end()).toBe(0);
   const lines = process
@@ -70,12 +75,12 @@ test("all lines come, in order, the last one too", async () => {
   expect(lines.at(-1)?.msg).toBe("last");
 });
 
-test("a process ends though the reader of its log has left", async () => {
+test("a process exits even if the reader of its log has left", async () => {
   const process = await logTo("head -n 1 > /dev/null 2>&1", 1);
   expect(await process.end()).toBe(0);
 });
 
-test("a process ends though the reader of its log has stalled", async () => {
+test("a process exits even if the reader of its log has stalled", async () => {
   const process = await logTo("exec sleep 20 > /dev/null 2>&1", LINES);
   expect(await process.end()).toBe(0);
 });

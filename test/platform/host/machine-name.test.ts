@@ -8,24 +8,25 @@ vi.mock("../../../src/platform/host/real-timers.js", () => import("./fakeable-ti
 afterEach(() => vi.useRealTimers());
 
 const named = (name: string) => {
-  vi.mocked(lookup).mockResolvedValue({ address: "10.0.0.7", family: 4 } as never); // one of its overloads
+  // The mock implements only one of lookup's overloads.
+  vi.mocked(lookup).mockResolvedValue({ address: "10.0.0.7", family: 4 } as never);
   vi.mocked(lookupService).mockResolvedValue({ hostname: name, service: "0" });
 };
 
-test("the name that name servers give it", async () => {
+test("the machine name is the name that DNS returns", async () => {
   named("kafka-0.example.com");
   expect(await machineName()).toBe("kafka-0.example.com");
 });
 
 test.each(["localhost", "localhost.localdomain", "localhost6.localdomain6", "ip6-localhost", "10.0.0.7", "::1"])(
-  "%s says nothing to others: what the machine calls itself",
+  "%s is meaningless to other hosts, so the local host name is used",
   async (name) => {
     named(name);
     expect(await machineName()).toBe(hostname());
   },
 );
 
-test("what the machine calls itself where no name server knows it, or none answers", async () => {
+test("the local host name is used if DNS does not know it or does not respond", async () => {
   vi.mocked(lookup).mockRejectedValueOnce(new Error("ENOTFOUND"));
   expect(await machineName()).toBe(hostname());
   vi.useFakeTimers();

@@ -1,4 +1,4 @@
-/** The Node making of the World, with temporary folders. */
+/** The Node implementation of the World, with temporary directories. */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";

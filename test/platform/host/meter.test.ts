@@ -6,7 +6,7 @@ import { labelText, SampleList, samples } from "../../../src/platform/world/metr
 const textOf = async (...meters: readonly HostMeter[]) =>
   Buffer.concat(await prometheusText(await Promise.all(meters.map((meter) => meter.scrape())))).toString();
 
-test("a scrape joins the metrics of several roles, each metric in one place", async () => {
+test("a scrape merges the metrics of several roles, and lists each metric in one place", async () => {
   const [broker, controller] = [new HostMeter({ role: "broker" }), new HostMeter({ role: "controller" })];
   broker.observe("kontiki_syncs_total", "Syncs", () => 12);
   broker.observe("kontiki_bytes", "Bytes", () =>
@@ -44,7 +44,7 @@ test("a scrape joins the metrics of several roles, each metric in one place", as
   ]);
 });
 
-test("values are read at a scrape; the last reader of a name and its labels counts", async () => {
+test("values are read at scrape time, and the last observer of a name and its labels wins", async () => {
   const meter = new HostMeter();
   let value = 1;
   meter.observe("k_seen", "help", () => value, { a: "1" });
@@ -55,7 +55,7 @@ test("values are read at a scrape; the last reader of a name and its labels coun
   expect(() => meter.observe("not a name", "help", () => 0)).toThrow();
 });
 
-test("metrics out of one walk share it, and each scrape walks anew", async () => {
+test("metrics from the same traversal share it, and each scrape traverses again", async () => {
   const meter = new HostMeter();
   let walks = 0;
   const walk = () => ++walks;
@@ -64,7 +64,7 @@ test("metrics out of one walk share it, and each scrape walks anew", async () =>
   for (const walked of [1, 2]) expect((await meter.scrape()).map(({ values }) => values)).toEqual([[walked], [walked]]);
 });
 
-test("others have their turn while a scrape reads and writes thousands of lines", async () => {
+test("a scrape of thousands of lines yields to other work", async () => {
   const meter = new HostMeter();
   meter.observe("k_many", "help", async (scrape) => {
     const list = new SampleList();

@@ -1,4 +1,7 @@
-/** Names: one look-up each at a time, with a deadline, for sockets and for streams alike. The look-up is a mock: no name server is asked. */
+/**
+ * Name resolution for sockets and RPC streams: one lookup per name at a time, with a deadline. The lookup is a mock, so
+ * no name server is queried.
+ */
 import type { LookupAddress } from "node:dns";
 import { expect, test } from "vitest";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
@@ -11,7 +14,7 @@ import { hostMaking } from "./making.js";
 
 const HERE: LookupAddress = { address: "127.0.0.1", family: 4 };
 
-/** A look-up by a table, in which `null` hangs until the test answers. */
+/** A table-driven lookup. An entry of `null` hangs until the test responds. */
 function mocked(table: { readonly [name: string]: readonly LookupAddress[] | Error | null }) {
   const asked: string[] = [];
   const hanging = new Map<string, (found: readonly LookupAddress[]) => void>();
@@ -29,7 +32,7 @@ async function endOf(hub: RpcHub, host: string, port: number): Promise<RpcEnd> {
   return new Promise((ended) => (hub.open({ host, port }, "t.T/None").handlers = { ...NO_HANDLERS, ended }));
 }
 
-test("a name that gives no answer is asked for once, however many want it, and each of them gives up in time", async () => {
+test("concurrent requests for a hanging name share one lookup, and each of them times out", async () => {
   const { names, asked, hanging } = mocked({ gone: null });
   const faults = await Promise.all(Array.from({ length: 50 }, () => faultOf(names.resolve("gone", 20))));
   for (const fault of faults)
@@ -44,14 +47,14 @@ test("a name that gives no answer is asked for once, however many want it, and e
   expect(await late).toEqual([HERE]);
 });
 
-test("a name that does not exist is told from one that no name server could tell of", async () => {
+test("a nonexistent name is distinguished from a name server failure", async () => {
   const failing = (code: string) => Object.assign(new Error(code), { code });
   const { names } = mocked({ none: failing("ENOTFOUND"), later: failing("EAI_AGAIN"), silent: null });
   const found = await Promise.all(["none", "later", "silent"].map((name) => faultOf(names.resolve(name, 20))));
   expect(found.map((fault) => fault instanceof NoSuchName)).toEqual([true, false, false]);
 });
 
-test("each question is asked anew", async () => {
+test("every resolution makes a new lookup", async () => {
   const table: { moving: readonly LookupAddress[] | Error } = {
     moving: Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" }),
   };
@@ -64,7 +67,7 @@ test("each question is asked anew", async () => {
   expect(asked).toHaveLength(3);
 });
 
-test("names that never answer leave threads to those that do", async () => {
+test("names that never resolve do not occupy the threads that other names need", async () => {
   const gone = Array.from({ length: 12 }, (_, i) => `gone-${i}`);
   let [now, most] = [0, 0];
   let round = 0;
@@ -76,7 +79,7 @@ test("names that never answer leave threads to those that do", async () => {
     return [];
   });
   await Promise.all(gone.map((name) => faultOf(names.resolve(name))));
-  expect(most).toBe(12); // nobody knew yet
+  expect(most).toBe(12); // In the first round, the resolver does not know yet that these names are slow.
   [most, round] = [0, 1];
   const again = Promise.all(gone.map((name) => faultOf(names.resolve(name))));
   expect(await names.resolve("here")).toEqual([HERE]);
@@ -84,7 +87,7 @@ test("names that never answer leave threads to those that do", async () => {
   expect(most).toBe(3);
 });
 
-test("sockets and streams dial by it: a name that hangs costs one look-up, others are reached meanwhile, and it is asked anew at each dial", async () => {
+test("sockets and streams resolve at each connect; a hanging name costs one lookup and blocks no other", async () => {
   const { names, asked, hanging } = mocked({
     hangs: null,
     there: [HERE],
@@ -101,7 +104,8 @@ test("sockets and streams dial by it: a name that hangs costs one look-up, other
     const streams = Array.from({ length: 5 }, () => endOf(hub, "hangs", server.port));
     for (let i = 0; i < 3; i++) {
       (await dial("there")).destroy();
-      expect(await endOf(hub, "there", server.port)).toBe("unreachable"); // reached, and it does not serve that
+      // The server was reached, but does not serve that method.
+      expect(await endOf(hub, "there", server.port)).toBe("unreachable");
     }
     for (const fault of await Promise.all(sockets)) expect(fault).toMatchObject({ code: "timed-out" });
     expect(new Set(await Promise.all(streams))).toEqual(new Set(["unresolved"]));

@@ -6,7 +6,7 @@ import { NameResolver } from "../../../src/platform/host/network/name-resolver.j
 import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptor-budget.js";
 import { hostMaking } from "./making.js";
 
-/** No name server is asked. */
+/** No name server is queried. */
 const names = new NameResolver((name) =>
   Promise.reject(Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: "ENOTFOUND" })),
 );
@@ -17,7 +17,8 @@ describeNetwork("Node", () => hostMaking({ network: { names } }));
 const testOnUnix = test.skipIf(process.platform === "win32");
 
 testOnUnix("the last descriptors are not for clients, who are refused, and people are told once", async () => {
-  const making = await hostMaking({ network: { openFilesMax: 8 } }); // this process has more open
+  // This process already has more files open than this limit.
+  const making = await hostMaking({ network: { openFilesMax: 8 } });
   try {
     const { network } = await making.world();
     let accepted = 0;
@@ -38,7 +39,7 @@ testOnUnix("files that can be opened again give way to a client", async () => {
   const next = nextDescriptor();
   const making = await hostMaking({
     network: { openFilesMax: next + 60, giveWay: () => files.splice(0).forEach(fs.closeSync) },
-  }); // 32 of these are for files, 28 for clients
+  }); // Of these 60 descriptors, 32 are for files and 28 for clients.
   const files = Array.from({ length: 50 }, () => fs.openSync(os.devNull, "r"));
   try {
     const { network } = await making.world();

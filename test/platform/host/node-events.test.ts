@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { NodeLogSummarizer } from "../../../src/platform/host/process/node-log-summarizer.js";
 import type { EventName } from "../../../src/platform/world/log-event-names.js";
 
-test("events that matter come at once, the same one of many partitions as a number", () => {
+test("important events are shown immediately, and repeats for many partitions are shown as a count", () => {
   const shown: string[] = [];
   const timers: (() => void)[] = [];
   const events = new NodeLogSummarizer(
@@ -40,10 +40,10 @@ test("events that matter come at once, the same one of many partitions as a numb
   for (const fire of timers.splice(0)) fire();
   expect(shown.slice(6)).toEqual(["             node 2: isr grew, and 2 more like it\n"]);
   log(2, "isr-grew", "isr grew", { topic: "t", partition: 0, to: [1, 2] });
-  expect(shown).toHaveLength(8); // a new burst
+  expect(shown).toHaveLength(8); // This event starts a new burst.
 });
 
-test("moves and votes are told in few words, each in its column, and once", () => {
+test("leader moves and voter changes are shown briefly, in aligned columns, and only once", () => {
   const shown: string[] = [];
   const events = new NodeLogSummarizer(
     (text) => shown.push(text),
@@ -67,7 +67,7 @@ test("moves and votes are told in few words, each in its column, and once", () =
   ]);
 });
 
-test("whoever was refused has a line of his own, and new certificates are told", () => {
+test("each denied principal gets its own line, and new certificates are reported", () => {
   const shown: string[] = [];
   const events = new NodeLogSummarizer(
     (text) => shown.push(text),
@@ -87,7 +87,7 @@ test("whoever was refused has a line of his own, and new certificates are told",
   ]);
 });
 
-test("what is wrong with the runtime of all nodes is said once", () => {
+test("a runtime warning that applies to all nodes is shown once", () => {
   const shown: string[] = [];
   const events = new NodeLogSummarizer(
     (text) => shown.push(text),

@@ -1,4 +1,4 @@
-/** What Windows and macOS do differently, as far as it can be tried on another system. */
+/** Windows and macOS behavior, as far as it can be tested on another operating system. */
 import * as fs from "node:fs";
 import * as net from "node:net";
 import * as os from "node:os";
@@ -18,7 +18,7 @@ afterAll(() => fs.rmSync(work, { recursive: true, force: true }));
 
 const failure = (code: string) => Object.assign(new Error(code), { code });
 
-describe("a file that somebody has open", () => {
+describe("a file that another process has open", () => {
   const refusedTimes = (times: number, code: string) => {
     let left = times;
     return async () => {
@@ -27,20 +27,23 @@ describe("a file that somebody has open", () => {
     };
   };
 
-  test("is moved on Windows once it is put down", async () => {
+  test("is moved on Windows once it is closed", async () => {
     expect(await retryWhileOpen(fileQuirks("win32"), refusedTimes(2, "EBUSY"))).toBe("moved");
     expect(await retryWhileOpen(fileQuirks("win32"), refusedTimes(1, "EPERM"))).toBe("moved");
   });
 
-  test("is no reason to wait elsewhere, and a missing one nowhere", async () => {
+  test("is not retried on other systems, and a missing file is never retried", async () => {
     await expect(retryWhileOpen(fileQuirks("linux"), refusedTimes(1, "EPERM"))).rejects.toThrow("EPERM");
     await expect(retryWhileOpen(fileQuirks("darwin"), refusedTimes(1, "EBUSY"))).rejects.toThrow("EBUSY");
     await expect(retryWhileOpen(fileQuirks("win32"), refusedTimes(1, "ENOENT"))).rejects.toThrow("ENOENT");
   });
 });
 
-describe("a lock that is an open file", () => {
-  /** As the kernels of macOS and Windows do it: one opens, others are refused with this code until it is closed. */
+describe("a lock held by opening a file exclusively", () => {
+  /**
+   * Mimics the macOS and Windows kernels: the first open succeeds, and others fail with the given code until the file
+   * is closed.
+   */
   function system(refusal: string, answers = false): OpenLockSystem & { close(fd: number): void } {
     const held = new Map<string, number>();
     return {
@@ -63,7 +66,7 @@ describe("a lock that is an open file", () => {
     ["darwin", "EAGAIN"],
     ["win32", "EBUSY"],
   ] as const)("has one holder at a time on %s, however long its path is", async (platform, refusal) => {
-    const folder = path.join(work, `${platform}-${"long".repeat(40)}`); // a socket's path may have 103 characters on macOS
+    const folder = path.join(work, `${platform}-${"long".repeat(40)}`); // macOS limits a socket path to 103 characters
     fs.mkdirSync(folder);
     const file = path.join(folder, ".lock");
     const kernel = system(refusal);
@@ -77,7 +80,7 @@ describe("a lock that is an open file", () => {
     kernel.close(second ?? -1);
   });
 
-  test("takes the place of a socket that a dead process of an earlier build has left, not of a living one's", async (context) => {
+  test("replaces an earlier build's lock socket only if its process is dead", async (context) => {
     context.skip(process.platform === "win32", "Node has no socket files on Windows");
     const file = path.join(work, "old.lock");
     const server = net.createServer().listen(file);
@@ -90,10 +93,10 @@ describe("a lock that is an open file", () => {
     server.close();
   });
 
-  test("is not used where there is no such way to open a file", () => expect(exclusiveFlags("linux")).toBeNull());
+  test("is not used on systems without an exclusive open", () => expect(exclusiveFlags("linux")).toBeNull());
 });
 
-test("where a signal ends a process unheard, it is asked to stop by a message", () => {
+test("on Windows, where SIGTERM cannot be handled, a process is stopped by a message", () => {
   expect(stopAsked(stopMessage("win32", "SIGTERM"))).toBe("SIGTERM");
   expect(stopMessage("win32", "SIGKILL")).toBeNull();
   expect(stopMessage("linux", "SIGTERM")).toBeNull();
@@ -101,7 +104,7 @@ test("where a signal ends a process unheard, it is asked to stop by a message", 
     expect(stopAsked(other)).toBeNull();
 });
 
-test("a variable is set as the usual shell of the system takes it", () => {
+test("an environment variable is set in the syntax of the system's usual shell", () => {
   expect(exportLine("A", "b:1,c:2", "darwin")).toBe("export A=b:1,c:2");
   expect(exportLine("A", "b:1,c:2", "win32")).toBe('$env:A = "b:1,c:2"');
 });

@@ -1,4 +1,4 @@
-/** What a process can tell of how it was started, from what Linux shows of it. */
+/** Tests how a process detects the way it was started, from the process status that Linux exposes. */
 import { expect, test } from "vitest";
 import { isAwaitedByNpm } from "../../../src/platform/host/process/parent-exit-and-ipc.js";
 import { ignoresHangup, missedSignal } from "../../../src/platform/host/process/signals.js";
@@ -7,15 +7,15 @@ const status = (name: string, mask: string) =>
   `Name:\tnode\nSigBlk:\t0000000000000000\n${name}:\t${mask}\nCapInh:\t0000000000000000\n`;
 
 test.each([
-  ["0000000100004602", null], // both handlers are there
+  ["0000000100004602", null], // both handlers are installed
   ["0000000100000602", "SIGTERM"],
   ["0000000100004600", "SIGINT"],
-  ["0000000100000600", null], // a Node that sets none: a start must not end for that
-])("a signal that came while Node was starting is known by the handler that is gone: %s", (mask, signal) => {
+  ["0000000100000600", null], // a Node version that installs no handlers must not abort startup
+])("a signal received during Node's startup is detected by its missing handler: %s", (mask, signal) => {
   expect(missedSignal(status("SigCgt", mask))).toBe(signal);
 });
 
-test("a signal is not missed where the system tells nothing", () => expect(missedSignal("")).toBeNull());
+test("no missed signal is reported if the process status is unavailable", () => expect(missedSignal("")).toBeNull());
 
 const plain = {
   by: "/usr/bin/node",
@@ -38,7 +38,7 @@ test.each([
     true,
   ],
   ["a script that ignores it", { ...plain, parentStatus: status("SigIgn", "0000000000000001") }, true],
-])("SIGHUP is ignored as whoever started this process wished: %s", (_, how, ignored) =>
+])("SIGHUP is ignored only if the parent process requested it: %s", (_, how, ignored) =>
   expect(ignoresHangup(how)).toBe(ignored),
 );
 
@@ -47,11 +47,11 @@ test.each([
   ["kontiki dev --nodes 1 > kafka.log 2>&1", true],
   ["npm run build && kontiki dev", true],
   ['"/a folder/node_modules/.bin/kontiki" dev', true],
-  ["kontiki", true], // npx: what follows comes apart
-  ["kontiki dev & wait-on tcp:9092", false], // the script goes on, and the cluster outlives it
+  ["kontiki", true], // npx passes the arguments separately
+  ["kontiki dev & wait-on tcp:9092", false], // the script continues, and the cluster outlives it
   ["kontiki dev &", false],
-  ["vitest run", false], // some program that has started a cluster
+  ["vitest run", false], // another program that started a cluster
   [undefined, false],
-])("npm waits for this process if its script says so: %s", (script, awaited) =>
+])("the npm script determines whether npm waits for this process: %s", (script, awaited) =>
   expect(isAwaitedByNpm(script)).toBe(awaited),
 );

@@ -1,4 +1,4 @@
-/** What must hold when the other side is another process, and dies or freezes. */
+/** Guarantees that must hold when the peer is another process that dies or freezes. */
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -22,7 +22,7 @@ afterAll(() => {
   built.remove();
 });
 
-/** Runs a script with these arguments and waits for what it says first. */
+/** Runs a script with the given arguments and waits for its first output. */
 async function start(
   script: string,
   ...given: string[]
@@ -78,10 +78,10 @@ test("a lock outlives a frozen holder, and not one that was killed", () =>
     expect((await start(script, folder)).said).toBe("refused");
     await mine?.release();
     expect((await start(script, folder)).said).toBe("held");
-    expect(fs.readdirSync(folder)).toEqual(["lock"]); // no leftovers
+    expect(fs.readdirSync(folder)).toEqual(["lock"]);
   }));
 
-test("the path alone keeps the lock where namespaces of the network differ", async () => {
+test("the socket file alone enforces the lock across network namespaces", async () => {
   const making = await hostMaking();
   try {
     const world = await making.world({ disk: "d" });
@@ -101,14 +101,14 @@ test("the path alone keeps the lock where namespaces of the network differ", asy
   }
 });
 
-test("a regular file of that name is no holder", () =>
+test("a regular file named .lock does not count as a held lock", () =>
   within(async (making) => {
     const world = await making.world({ disk: "d" });
-    fs.writeFileSync(path.join(making.root, "d", ".lock"), ""); // Kafka leaves one
+    fs.writeFileSync(path.join(making.root, "d", ".lock"), ""); // Kafka leaves this file behind
     expect(await world.disk.lock(".lock")).not.toBeNull();
   }));
 
-test("streams of a killed process end with reset, dials to it are refused, and its successor is reached by the next dial", () =>
+test("a killed process resets its streams and refuses connections, and its successor is reachable", () =>
   within(async (making) => {
     const hub = await RpcHub.start({ listen: null });
     try {
@@ -146,7 +146,7 @@ test("streams of a killed process end with reset, dials to it are refused, and i
     }
   }));
 
-test("a killed dialler's streams end with reset", () =>
+test("streams opened by a killed client process are reset", () =>
   within(async (making) => {
     const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: 0 } });
     try {
@@ -172,7 +172,7 @@ test("a killed dialler's streams end with reset", () =>
     }
   }));
 
-test("a connection of a killed process ends, and its port refuses", () =>
+test("a killed process's connection ends, and its port refuses new connections", () =>
   within(async (making) => {
     const world = await making.world();
     const script = built.script(
@@ -218,7 +218,7 @@ test("disk, rpc and network all work on a pool of one, of four and of sixteen th
   }));
 
 test.each(["throw { late: 7 }", "void Promise.reject(new Map([[1, 'late 7']]))"])(
-  "whatever ends a process is logged with its content: %s",
+  "an uncaught non-Error value is logged with its content: %s",
   async (act) => {
     const script = built.script(
       `thrower-${act.length}.js`,

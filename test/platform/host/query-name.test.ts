@@ -1,4 +1,4 @@
-/** How a name is asked for: whole names of Kubernetes with one question, and everybody else's as they stand. */
+/** Full Kubernetes service names are resolved with one absolute DNS query. All other names are queried unchanged. */
 import { expect, test } from "vitest";
 import { nameSettingsOf, queryNameFor } from "../../../src/platform/host/network/dns-search-domain-bypass.js";
 
@@ -25,23 +25,23 @@ test.each([
   ["kafka.shop.svc.cluster.local.", "kafka.shop.svc.cluster.local."],
   ["broker-1.corp.example.com", "broker-1.corp.example.com"],
   ["localhost", "localhost"],
-])("in a pod %s is asked for as %s", (name, question) => {
+])("in a pod, %s is queried as %s", (name, question) => {
   expect(queryNameFor(name, () => POD)).toBe(question);
 });
 
-test("elsewhere every name is asked for as it stands", () => {
+test("outside Kubernetes, every name is queried unchanged", () => {
   const none = nameSettingsOf({ resolvConf: "", hosts: "" });
   expect(queryNameFor("kafka-nodes.shop.svc.cluster.local", () => none)).toBe("kafka-nodes.shop.svc.cluster.local");
 });
 
-test("the files of the machine are read for names of Kubernetes alone: they may be long", () => {
+test("resolv.conf and hosts, which may be large, are read only for Kubernetes names", () => {
   const asked: string[] = [];
   for (const name of ["localhost", "broker-1.example.com", "kafka.shop.svc", "kafka.shop.svc.cluster.local"])
     queryNameFor(name, () => (asked.push(name), POD));
   expect(asked).toEqual(["kafka.shop.svc.cluster.local"]);
 });
 
-test("the last list of domains counts, and comments do not", () => {
+test("the last search line of resolv.conf applies, and comments are ignored", () => {
   const { searched } = nameSettingsOf({
     resolvConf: "search a.example\nsearch b.example. C.example # d.example\n; search e.example\n",
     hosts: "",

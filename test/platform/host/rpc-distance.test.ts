@@ -1,4 +1,4 @@
-/** Streams between nodes that are far from each other. */
+/** Streams between nodes on a high-latency link. */
 import { afterEach, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { FarRelay } from "./far-relay.js";
@@ -47,9 +47,10 @@ test.each([
     stream.send(question);
     return (await answer).length;
   };
-  await ask(big); // connected, and both windows are known
+  await ask(big); // establishes the connection and exchanges both flow-control windows
 
-  // The receiver cannot widen a window meanwhile. With HTTP/2's own of 64 KiB, neither message would arrive.
+  // The receiver cannot send window updates while the relay is held. With HTTP/2's default window of 64 KiB, neither
+  // message would arrive.
   relay.back.hold();
   beforeAnswer = () => relay.back.release();
   expect(await ask(big)).toBe(small.length);

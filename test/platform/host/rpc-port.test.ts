@@ -10,7 +10,10 @@ const TO = { host: "other", port: 1 };
 let detach: () => void = () => undefined;
 afterEach(() => detach());
 
-/** A hub whose one stream sends at once whatever it is given; and the role's end of its port, with a stream open. */
+/**
+ * Returns a mock stream that completes every send immediately, and the role's end of a hub port on which that stream is
+ * open.
+ */
 async function openStream(): Promise<{ readonly role: MessagePort; readonly stream: RawStream }> {
   const stream: RawStream = {
     remote: TO,
@@ -33,7 +36,7 @@ async function until(condition: () => boolean): Promise<void> {
 
 const next = (role: MessagePort) => receiveMessageOnPort(role)?.message as { readonly [name: string]: unknown };
 
-test("a role hears with the answer that its question has left, and is not woken for it alone", async () => {
+test("send acknowledgements reach a role with the next response instead of waking it separately", async () => {
   const { role, stream } = await openStream();
   const send = vi.spyOn(stream, "send");
   role.postMessage({ kind: "message", id: 1, message: HEARTBEAT });
@@ -46,7 +49,7 @@ test("a role hears with the answer that its question has left, and is not woken 
   expect(next(role)).toMatchObject({ kind: "message", id: 1 });
 });
 
-test("a role that sends much hears at once that it has left, or its queue would stay full", async () => {
+test("a large send is acknowledged immediately, so that the role's queue does not stay full", async () => {
   const { role } = await openStream();
   role.postMessage({ kind: "message", id: 1, message: MIB });
   const told: unknown[] = [];

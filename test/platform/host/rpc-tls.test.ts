@@ -1,4 +1,4 @@
-/** Nodes that speak gRPC over TLS: who is let in, who is not, and what both sides are told. */
+/** gRPC over TLS between nodes: which peers are accepted or rejected, and which errors both sides report. */
 import * as net from "node:net";
 import * as tls from "node:tls";
 import { afterEach, describe, expect, test } from "vitest";
@@ -50,7 +50,7 @@ afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
 
-/** Answers what it is told. */
+/** Starts an echo server and returns its port. */
 async function serving(security: RpcSecurity | null): Promise<number> {
   const host = await hostMaking();
   const hub = await RpcHub.start({ listen: { host: HOST, port: 0 }, security });
@@ -67,7 +67,7 @@ async function serving(security: RpcSecurity | null): Promise<number> {
   return hub.port;
 }
 
-/** @returns what comes back, or how it ended */
+/** @returns the reply, or the reason why the stream ended */
 async function greet(port: number, security: RpcSecurity | null, host = HOST): Promise<string | RpcEnd> {
   const making = await hostMaking();
   const hub = await RpcHub.start({ listen: null, security });
@@ -126,7 +126,7 @@ describe("between nodes with certificates", () => {
       /not valid for this purpose/,
       /not valid for this purpose/,
     ],
-  ])("%s reaches nothing, and both sides are told why", async (_, make, toldThem, toldUs) => {
+  ])("%s is rejected, and both sides report why", async (_, make, toldThem, toldUs) => {
     const [node, stranger] = [new Member(ours.issue(NODE)), make()];
     const port = await serving(node.security);
     expect(await greet(port, stranger.security)).toBe("untrusted");
@@ -135,7 +135,7 @@ describe("between nodes with certificates", () => {
     expect(await greet(port, node.security)).toBe("hello");
   });
 
-  test("a node does not speak to who answers with another's certificate", async () => {
+  test("a node rejects a server that presents an untrusted certificate", async () => {
     const node = new Member(ours.issue(NODE));
     for (const stranger of [
       new Member(ours.issue({ subject: "CN=alice,O=Example" })),
@@ -147,13 +147,13 @@ describe("between nodes with certificates", () => {
     expect(node.told).toHaveLength(4);
   });
 
-  test("plain text reaches nothing, in either direction", async () => {
+  test("a plaintext peer is rejected in either direction", async () => {
     const node = new Member(ours.issue(NODE));
     expect(await greet(await serving(node.security), null)).toBe("hung-up");
     expect(await greet(await serving(null), node.security)).toBe("untrusted");
   });
 
-  test("a name that is dialled has to be in the certificate", async () => {
+  test("the certificate must contain the dialled host name", async () => {
     const node = new Member(ours.issue(NODE));
     const port = await serving(new Member(ours.issue({ ...NODE, names: ["localhost"], addresses: [] })).security);
     expect(await greet(port, node.security, "localhost")).toBe("hello");
@@ -161,10 +161,10 @@ describe("between nodes with certificates", () => {
   });
 });
 
-describe("while a cluster changes", () => {
+describe("while a cluster migrates to TLS", () => {
   const changing = new Member(ours.issue(NODE), "both");
 
-  test("whoever takes both speaks to those before and after it", async () => {
+  test("a node that accepts both TLS and plaintext communicates with nodes in either mode", async () => {
     const both = await serving(changing.security);
     expect(await greet(both, null)).toBe("hello");
     expect(await greet(both, new Member(ours.issue(NODE)).security)).toBe("hello");
@@ -173,13 +173,13 @@ describe("while a cluster changes", () => {
     expect(await greet(await serving(new Member(ours.issue(NODE)).security), changing.security)).toBe("hello");
   });
 
-  test("a wrong certificate is no reason for plain text", async () => {
+  test("an untrusted certificate does not cause a fallback to plaintext", async () => {
     const stranger = new Member(others.issue(NODE), "both");
     expect(await greet(await serving(stranger.security), changing.security)).toBe("untrusted");
     expect(await greet(await serving(changing.security), stranger.security)).toBe("untrusted");
   });
 
-  test("new certificates count from the next connection on, the authority's too", async () => {
+  test("new node and CA certificates apply from the next connection", async () => {
     const next = Authority.create("next");
     const [server, client] = [new Member(ours.issue(NODE)), new Member(ours.issue(NODE))];
     const port = await serving(server.security);
@@ -193,7 +193,7 @@ describe("while a cluster changes", () => {
   });
 });
 
-test("who connects and says nothing, or nonsense, keeps no node out", async () => {
+test("silent or malformed connections do not keep nodes from connecting", async () => {
   const node = new Member(ours.issue(NODE), "both");
   const port = await serving(node.security);
   const silent = await Promise.all(Array.from({ length: 300 }, () => connected(port)));
@@ -204,7 +204,7 @@ test("who connects and says nothing, or nonsense, keeps no node out", async () =
   expect(await greet(port, null)).toBe("hello");
 });
 
-test("HTTP/2 is spoken to nodes alone", async () => {
+test("a client whose certificate is not a node's gets no HTTP/2 session", async () => {
   const port = await serving(new Member(ours.issue(NODE)).security);
   const { key, chain } = ours.issue({ subject: "CN=alice,O=Example" });
   const socket = tls.connect({ host: HOST, port, key, cert: chain, ca: ours.certificate, ALPNProtocols: ["h2"] });
@@ -223,7 +223,7 @@ function connected(port: number): Promise<net.Socket> {
   });
 }
 
-/** Texts are compared by expressions. */
+/** Turns the `why` regular expression into a matcher. */
 function loosely<T extends { readonly why: RegExp }>(one: T): object {
   return { ...one, why: expect.stringMatching(one.why) as unknown };
 }

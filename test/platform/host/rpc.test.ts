@@ -8,7 +8,7 @@ import { hostMaking } from "./making.js";
 
 const HOST = "127.0.0.1";
 
-/** The hub's carrier itself, or one behind a port as in another thread. */
+/** Returns a carrier that reaches the hub through a message port, as another thread would. */
 function behindPort(hub: RpcHub): Carrier {
   const { port1, port2 } = new MessageChannel();
   hub.attach(port1);
@@ -65,7 +65,7 @@ describeRpc(
 describeRpc("Node, server behind a port, opener at another node", making(behindPort, "another node"));
 describeRpc("Node, both behind ports", making(behindPort, behindPort));
 
-test("what is no address cannot be reached, and throws at nobody", async () => {
+test("an invalid address is unreachable and throws no exception", async () => {
   const host = await hostMaking();
   const hub = await RpcHub.start({ listen: null });
   const stream = (await host.world({ rpc: hub })).rpc.open({ host: "a\nb", port: 9_093 }, "any/method");

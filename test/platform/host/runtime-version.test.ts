@@ -20,7 +20,7 @@ test.each([
   ["v26.10.0", "26.13.1"],
   ["v26.13.1", null],
   ["v27.0.0-nightly2026", null],
-] as const)("in place of Node %s a server is told to use %s", (version, instead) =>
+] as const)("a server on Node %s is advised to use %s", (version, instead) =>
   expect(releaseToUse(version)).toBe(instead),
 );
 
@@ -28,7 +28,7 @@ test.each(["bun", "deno"])("%s is not told to upgrade the version of Node that i
   expect(releaseToUse("v24.3.0", { [name]: "2.0.0" })).toBeNull(),
 );
 
-test("what is recommended has no known fault, and is what README and the image name", () => {
+test("the recommended version has no known bug and matches the README and the image", () => {
   expect(releaseToUse(RECOMMENDED)).toBeNull();
   expect(readFileSync(join(REPOSITORY, "README.md"), "utf8")).toContain(`Node ${RECOMMENDED}`);
   expect(readFileSync(join(REPOSITORY, "deploy/Dockerfile"), "utf8")).toContain(`FROM node:${RECOMMENDED}-`);

@@ -39,14 +39,14 @@ function streamOf(connection: Connection, share = new MemoryShare("responses", I
   return stream;
 }
 
-test("the system's call is there on Linux, or records would be copied", () => {
+test("the zero-copy system call is available on Linux", () => {
   expect(canSendFiles()).toBe(process.platform === "linux");
 });
 
 test.runIf(process.platform === "linux").each([1, 2, 3, 4, 5, 6])(
-  "bytes of files and others arrive in their order, however slowly they are read (seed %i)",
+  "file and buffer bytes arrive in order, however slowly they are read (seed %i)",
   async (seed) => {
-    const draw = drawsFrom(seed); // below its argument
+    const draw = drawsFrom(seed); // draw(n) returns a number below n
     const making = await hostMaking();
     try {
       const { network, disk } = await making.world({ disk: "d" });
@@ -95,7 +95,7 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-test.runIf(process.platform === "linux")("nobody gets what was meant for a client that has gone", async () => {
+test.runIf(process.platform === "linux")("data for a disconnected client never reaches another client", async () => {
   const draw = drawsFrom(7);
   const making = await hostMaking();
   try {
@@ -135,7 +135,7 @@ test.runIf(process.platform === "linux")("nobody gets what was meant for a clien
 });
 
 test.runIf(process.platform === "linux")(
-  "a paused client holds one TLS record, and what has left the page cache meanwhile is read by other threads",
+  "a paused client holds one TLS record, and pages evicted meanwhile are read by other threads",
   async () => {
     const making = await hostMaking();
     try {
@@ -169,7 +169,7 @@ test.runIf(process.platform === "linux")(
 );
 
 test.runIf(process.platform === "linux")(
-  "a truncated file ends the connections that are being sent what it loses, and no others",
+  "truncating a file closes only the connections that are sending the removed bytes",
   async () => {
     const making = await hostMaking();
     try {
@@ -207,7 +207,7 @@ test.runIf(process.platform === "linux")(
       await new Promise((resolve) => setTimeout(resolve, 50));
       expect(ends).toEqual([]);
       files[0]?.close();
-      disk.open("truncated").truncate(199 * KIB); // it is the same file when it is opened again
+      disk.open("truncated").truncate(199 * KIB); // reopening returns the same file
       await vi.waitFor(() => expect(ends.sort()).toEqual(["reader reset", "reader who has come back reset"]));
       await new Promise((resolve) => setTimeout(resolve, 50));
       expect(ends).toHaveLength(2);
@@ -218,9 +218,9 @@ test.runIf(process.platform === "linux")(
 );
 
 test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
-  "a response that is complete holds what the file held, though it was truncated and written again meanwhile (seed %i)",
+  "a complete response has the original bytes, even if the file was truncated and rewritten (seed %i)",
   async (seed) => {
-    const draw = drawsFrom(seed); // below its argument
+    const draw = drawsFrom(seed); // draw(n) returns a number below n
     const making = await hostMaking();
     const [BEFORE, AFTER, BYTES] = [1, 2, 6000 * KIB];
     try {
@@ -229,7 +229,10 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
       const file = disk.open("log");
       const log = logOf();
       let answered = 0;
-      /** Clients by their port whose whole response the kernel has taken: what waits in its buffers they read even after a reset, and checksums protect them. */
+      /**
+       * Ports of the clients whose whole response the kernel has accepted. They can read the buffered bytes even after
+       * a reset, and checksums protect them.
+       */
       const taken = new Set<number>();
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
         connection.onData(() => {
@@ -237,7 +240,7 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
           streamOf(connection).send(stored(file, 0, BYTES, log), () => taken.add(connection.remote.port));
         });
       });
-      let before: ReadonlySet<number> = new Set(); // the truncation
+      let before: ReadonlySet<number> = new Set(); // snapshot of `taken` at the time of the truncation
       const readers = Array.from({ length: 6 }, async () => {
         const connection = await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
         const pauseAt = draw(BYTES);
@@ -275,7 +278,7 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
 );
 
 test.runIf(process.platform === "linux")(
-  "a file that was shortened by somebody else is reported as corrupt, and ends the connection",
+  "an externally truncated file is reported as corrupt and closes the connection",
   async () => {
     const making = await hostMaking();
     try {
@@ -283,7 +286,7 @@ test.runIf(process.platform === "linux")(
       const log = path.join(making.root, "d", "log");
       fs.writeFileSync(log, new Uint8Array(100 * KIB));
       const file = disk.open("log");
-      vi.spyOn(file, "size").mockReturnValue(100 * KIB); // a log remembers the sizes of its files
+      vi.spyOn(file, "size").mockReturnValue(100 * KIB); // a log caches its file sizes
       fs.truncateSync(log, 50 * KIB);
       const faults: unknown[] = [];
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {

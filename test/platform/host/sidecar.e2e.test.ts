@@ -1,4 +1,7 @@
-/** A command beside a mesh's proxy: the proxy is asked to end after it, at its own address and nowhere else. */
+/**
+ * A command that runs next to a service mesh sidecar asks the proxy to exit afterwards, and contacts only the proxy's
+ * address.
+ */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { createServer } from "node:http";
@@ -8,7 +11,7 @@ import { afterAll, expect, test } from "vitest";
 import { quitAddress } from "../../../src/platform/host/process/mesh-sidecar-shutdown.js";
 import { buildHost } from "./built.js";
 
-test("only an address on this machine is asked", () => {
+test("only a local address is contacted", () => {
   expect(quitAddress("http://localhost:15020/quitquitquit")).toEqual({
     host: "localhost",
     port: 15020,
@@ -34,11 +37,11 @@ const command = built.script(
   runWithSidecar() ?? (require("fs").writeFileSync(${JSON.stringify(ended)}, ""), console.log(process.argv[2]), process.exit(3));`,
 );
 
-test("a command ends as it would by itself, and its proxy after it", async () => {
+test("a command exits as it would without a sidecar, and its proxy exits afterwards", async () => {
   const asked: string[] = [];
   const proxy = createServer((request, response) => {
     asked.push(`${request.method} ${request.url} ${existsSync(ended) ? "after" : "before"} its end`);
-    response.writeHead(asked.length === 1 ? 503 : 200).end(); // it has to be asked twice
+    response.writeHead(asked.length === 1 ? 503 : 200).end(); // the first request fails, which forces a retry
   });
   await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
   const { port } = proxy.address() as AddressInfo;

@@ -10,7 +10,7 @@ async function run(gate: ThreadPoolLimiter, kind: PoolWork, work: () => Promise<
   await work().finally(() => gate.leave(kind));
 }
 
-/** Runs this many of each kind through a gate and tells the most that ran at once. */
+/** Runs the given work through a gate and returns the peak concurrency of each kind. */
 async function most(
   threads: number,
   work: readonly PoolWork[],
@@ -40,7 +40,7 @@ test.each([
   [6, 2, 4],
   [16, 12, 14],
 ])(
-  "with %i threads at most %i syncs and %i pieces of data work run at once, and all of it runs",
+  "with %i threads, at most %i syncs and %i data operations run concurrently, and all complete",
   async (threads, syncs, all) => {
     const work = Array.from({ length: 200 }, (_, i): PoolWork => (i % 3 === 0 ? "other" : "sync"));
     expect(await most(threads, work)).toEqual({ syncs, all, done: 200 });
@@ -53,11 +53,11 @@ test.each([
   },
 );
 
-test("what look-ups of names can hold is not counted on, in a pool that is large enough", () => {
+test("a large enough pool sets threads aside for DNS lookups", () => {
   expect([1, 4, 16, 24, 32, 64].map(threadsForDisks)).toEqual([1, 4, 16, 16, 16, 32]);
 });
 
-test("syncs begin in the order in which they were asked for", async () => {
+test("syncs start in request order", async () => {
   const gate = new ThreadPoolLimiter(4);
   const order: number[] = [];
   await Promise.all(Array.from({ length: 20 }, (_, i) => run(gate, "sync", () => Promise.resolve(void order.push(i)))));

@@ -37,7 +37,7 @@ const table = {
 };
 
 for (const where of ["in threads", "in the caller's thread"] as const) {
-  test(`jobs run ${where}, give back bytes or their own error, and leave the input alone`, async () => {
+  test(`jobs run ${where}, return bytes or their own error, and do not modify the input`, async () => {
     const making = await hostMaking({
       jobs: where === "in threads" ? { module: built.script("jobs.cjs", JOBS) } : table,
     });
@@ -82,7 +82,7 @@ test.each([
   }
 });
 
-test("a job that takes its thread down is rejected, and the next one gets another thread", async () => {
+test("a job that crashes its thread is rejected, and the next job gets a new thread", async () => {
   const making = await hostMaking({ jobs: { module: built.script("jobs.cjs", JOBS) } });
   try {
     const worker = (await making.world()).worker(); // one thread
@@ -120,7 +120,7 @@ describe("a role in a thread", () => {
     })();
   `;
 
-  test("serves through its hub the streams of the main thread and of other nodes, answers questions and tells of its halt", async () => {
+  test("serves local and remote streams through its hub, answers queries and reports its halt", async () => {
     const making = await hostMaking();
     const thread = startThread({
       module: built.script("role.cjs", ROLE),
@@ -140,13 +140,13 @@ describe("a role in a thread", () => {
         stream.send(Uint8Array.of(1, 2, 3));
         expect([...(await answer.promise)]).toEqual([1, 2, 3]);
       }
-      // The hub of the thread carries what the main thread serves, too.
+      // The thread's hub also carries the main thread's services.
       const main = await making.world({ rpc: carrier });
       main.rpc.serve("t.T/Main", (stream) => stream.onMessage((message) => stream.send(message)));
       const other = await making.world({ rpc: elsewhere });
       let end = later<RpcEnd>();
       for (let answer: Uint8Array | RpcEnd = "unreachable"; answer === "unreachable";) {
-        // until the hub has heard of it
+        // Retry until the service is registered with the hub.
         end = later<RpcEnd>();
         const heard = later<Uint8Array>();
         const stream = other.rpc.open(to, "t.T/Main");
@@ -158,7 +158,7 @@ describe("a role in a thread", () => {
       }
 
       expect(await thread.ask("metrics")).toMatchObject([
-        { name: "kontiki_disk_syncs_total" }, // of every World
+        { name: "kontiki_disk_syncs_total" }, // every World has this metric
         { name: "k_total", labels: ['{role="controller"}'], values: [4] },
       ]);
       await expect(thread.ask("fail")).rejects.toMatchObject({ message: "no", code: "NO" });
@@ -174,7 +174,7 @@ describe("a role in a thread", () => {
       thread.onExit(gone.resolve);
       await thread.ask("die");
       expect(await gone.promise).toMatchObject({ message: "a stray" });
-      expect(await end.promise).toBe("reset"); // its hub died with it
+      expect(await end.promise).toBe("reset"); // the hub died with its thread
       expect(await mainEnd.promise).toBe("reset");
       const late = later<RpcEnd>();
       main.rpc.open(to, "t.T/Echo").onEnd(late.resolve);
@@ -188,7 +188,7 @@ describe("a role in a thread", () => {
     }
   });
 
-  test("that cannot start says why", async () => {
+  test("reports why it cannot start", async () => {
     const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: 0 } });
     try {
       const start = startThread({
@@ -223,7 +223,7 @@ const counting = {
 };
 
 for (const where of ["in threads", "in the caller's thread"] as const) {
-  test(`a worker of one's own keeps memory between its jobs ${where}, and nobody else sees it`, async () => {
+  test(`a dedicated worker keeps private memory between its jobs ${where}`, async () => {
     const making = await hostMaking({
       jobs: where === "in threads" ? { module: built.script("counting.cjs", COUNTING) } : counting,
     });
@@ -286,7 +286,7 @@ test("a job that needs more than its worker's heap is rejected, and the next one
   }
 });
 
-test("all threads of a process know where a name leads once one of them was told", () => {
+test("a host name resolved by one thread is cached for all threads of the process", () => {
   const script = built.script(
     "shared-names.js",
     `

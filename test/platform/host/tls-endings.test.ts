@@ -1,4 +1,4 @@
-/** How connections with TLS end, seen from between both sides; and what becomes of peers that leave before there is one. */
+/** How TLS connections close, observed by a proxy, and how peers that disconnect during the handshake are handled. */
 import { once } from "node:events";
 import * as net from "node:net";
 import * as tls from "node:tls";
@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => making.end());
 
-/** Passes everything on between a client and `port`, and keeps what each side has said. */
+/** Proxies between a client and `port`, and records the bytes that each side sends. */
 async function between(port: number) {
   const said = { client: Buffer.alloc(0), server: Buffer.alloc(0) };
   const ended = vi.fn();
@@ -48,7 +48,7 @@ async function between(port: number) {
   return { port: (relay.address() as net.AddressInfo).port, said, ended, close: () => relay.close() };
 }
 
-/** The last record is a warning that nothing more will come. TLS 1.3 shows only how long it is. */
+/** Whether the last record is a close_notify alert. TLS 1.3 reveals only its length. */
 function isNotified(said: Buffer, version: TlsVersion): boolean {
   let last = said;
   for (let rest = said; rest.length >= 5; rest = rest.subarray(5 + rest.readUInt16BE(3))) last = rest;
@@ -67,7 +67,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("close_notify with %s", (version)
     ],
   ];
 
-  test.each(endings)("a server that %s says so", async (_, end) => {
+  test.each(endings)("a server that %s sends it", async (_, end) => {
     const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, (connection) =>
       connection.onData(() => end(connection)),
     );
@@ -79,7 +79,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("close_notify with %s", (version)
     relay.close();
   });
 
-  test.each(endings)("a client that %s says so", async (_, end) => {
+  test.each(endings)("a client that %s sends it", async (_, end) => {
     const server = tls.createServer(
       { key, cert: chain, maxVersion: version },
       (socket) => void socket.resume().on("error", () => undefined),
@@ -102,12 +102,12 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("close_notify with %s", (version)
     server.close();
   });
 
-  test("a connection that is dropped in the middle of an answer ends without it", async () => {
+  test("a connection dropped in the middle of a response does not send it", async () => {
     let ended: Promise<unknown> = Promise.resolve();
     const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, (connection) => {
       ended = new Promise((resolve) => connection.onEnd(resolve));
       connection.onData(() => {
-        connection.write([Buffer.alloc(50_000_000)]); // more than the kernel takes while nobody reads
+        connection.write([Buffer.alloc(50_000_000)]); // more than the kernel buffers while the client is not reading
         setTimeout(() => connection.destroy(), 100);
       });
     });
@@ -123,8 +123,8 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("close_notify with %s", (version)
   });
 });
 
-describe("a peer that leaves before the connection stands is let go at once", () => {
-  /** What a client sends first. */
+describe("a peer that disconnects during the handshake is released immediately", () => {
+  /** Returns a ClientHello. */
   async function hello(): Promise<Buffer> {
     const server = net.createServer();
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -141,7 +141,7 @@ describe("a peer that leaves before the connection stands is let go at once", ()
     ["said nothing", 0],
     ["said half of its first message", 0.5],
     ["said its first message", 1],
-  ])("one that %s", async (_, share) => {
+  ])("after it %s", async (_, share) => {
     const sent = await hello();
     for (const leave of ["end", "resetAndDestroy"] as const) {
       const handshakes = new TlsHandshakes();
@@ -153,14 +153,14 @@ describe("a peer that leaves before the connection stands is let go at once", ()
       if (share > 0) client.write(sent.subarray(0, sent.length * share));
       if (share > 0 && leave === "resetAndDestroy") await new Promise((next) => setTimeout(next, 20));
       client.on("error", () => undefined)[leave]();
-      expect(await outcome).toMatchObject({ code: "reset" }); // its deadline would say "timed-out"
+      expect(await outcome).toMatchObject({ code: "reset" }); // the handshake timeout would report "timed-out"
       expect(socket.destroyed).toBe(true);
       client.destroy();
       server.close();
     }
   });
 
-  test("one that waits for its turn costs no handshake", async () => {
+  test("no handshake is performed for a peer that disconnects while queued", async () => {
     const sent = await hello();
     const handshakes = new TlsHandshakes();
     const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true });

@@ -1,4 +1,4 @@
-/** Peers that are slow, silent or many, and what they cost others. */
+/** Slow, silent or numerous peers, and their effect on other peers. */
 import { once } from "node:events";
 import * as net from "node:net";
 import { PassThrough } from "node:stream";
@@ -19,8 +19,8 @@ const { key, chain } = authority.issue();
 const material = { own: { key, chain }, authorities: null };
 const serving = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" } as const;
 
-describe("patience", () => {
-  test("who has taken longest gives way, first among the same host", () => {
+describe("pending peers", () => {
+  test("the oldest peer is evicted, preferably one from the same host", () => {
     const patience = new PendingPeers(3, 2);
     const gone: string[] = [];
     const wait = (name: string, host: string) => {
@@ -43,8 +43,8 @@ describe("patience", () => {
   });
 });
 
-describe("turns", () => {
-  test("go from host to host, so that a busy one holds up no other; a full queue takes nobody", async () => {
+describe("the handshake queue", () => {
+  test("serves hosts round-robin, and rejects new entries when full", async () => {
     const turns = new HandshakeQueue(4, 3);
     const begun: string[] = [];
     for (const name of ["a1", "a2", "a3", "b1"])
@@ -99,7 +99,7 @@ describe("handshakes", () => {
     expect(outcomes).toMatchObject([{ code: "timed-out" }]);
   });
 
-  test("so is one that begins a handshake and never ends it", async () => {
+  test("a peer that never completes its handshake is dropped", async () => {
     const { plain, outcomes } = await listen({ timeoutMs: 300 });
     const socket = await plain();
     socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]));
@@ -107,7 +107,7 @@ describe("handshakes", () => {
     expect(outcomes).toMatchObject([{ code: "timed-out" }]);
   });
 
-  test("silent peers hold up nobody, however many they are", async () => {
+  test("silent peers do not delay other peers, however many there are", async () => {
     const { port, plain, outcomes } = await listen({ silent: { allMax: 20, perHostMax: 20 } });
     for (let i = 0; i < 100; i++) await plain();
     const client = tls.connect({ port, host: "127.0.0.1", ca: authority.certificate, servername: "localhost" });
@@ -117,7 +117,7 @@ describe("handshakes", () => {
     expect(outcomes.filter((one) => "code" in one && one.code === "timed-out").length).toBeGreaterThanOrEqual(80);
   });
 
-  test("more peers of one address than may wait are refused at once, and the others have their turn", async () => {
+  test("peers beyond the per-address queue limit are rejected immediately, and the rest are served", async () => {
     const handshakes = new TlsHandshakes({ ...HANDSHAKE_LIMITS, waiting: { allMax: 100, perHostMax: 3 } });
     const hello = Buffer.from([0x16, 3, 1, 2, 0, 1]);
     const ask = (remoteAddress: string) => {
@@ -148,7 +148,7 @@ describe("handshakes", () => {
     expect(await isCrowded()).toBe(false);
   });
 
-  test("a peer that leaves without a word is no failure to tell", async () => {
+  test("a peer that disconnects without sending data is not reported as a failure", async () => {
     const { plain, outcomes } = await listen({});
     (await plain()).end();
     await vi.waitFor(() => expect(outcomes).toMatchObject([{ code: "reset" }]));

@@ -1,4 +1,4 @@
-/** TLS connections read into one shared buffer, which must not show in what their owners receive. */
+/** TLS connections read into one shared buffer. The sharing must not affect the data that each connection receives. */
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import * as net from "node:net";

@@ -1,23 +1,29 @@
-/** Names of certificates as rules and lists of principals have them: letter by letter those of Java, whose users bring them along. */
+/**
+ * Certificate subjects in mapping rules and principal lists must match Java's format exactly, because users migrate
+ * them from Kafka.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { nameText } from "../../../src/platform/host/tls/certificate-subject-names.js";
 
-/** What `X500Principal.getName()` of Java 17 makes of a name in DER: all kinds of text, of types and of characters that mean something, alone and drawn at random. */
+/**
+ * The output of Java 17's `X500Principal.getName()` for DER-encoded names. Covers string encodings, attribute types and
+ * special characters, individually and in random combinations.
+ */
 const LINES = gunzipSync(readFileSync(join(__dirname, "../../fixtures/java-names.ndjson.gz")))
   .toString()
   .trim()
   .split("\n")
-  .map((line) => JSON.parse(line) as { readonly der: string; readonly name: string }); // laid out as above
+  .map((line) => JSON.parse(line) as { readonly der: string; readonly name: string });
 
 test("a name is written as Java writes it", () => {
   expect(LINES.length).toBeGreaterThan(700);
   expect(LINES.map(({ der }) => nameText(Buffer.from(der, "hex")))).toEqual(LINES.map(({ name }) => name));
 });
 
-test("whatever a value holds, it cannot pass for another name: RFC 2253 reads it back", () => {
+test("no attribute value can forge another name: RFC 2253 parsing recovers the original", () => {
   const letters = [" ", "#", ",", "=", "+", "<", ">", ";", '"', "\\", "\r", "a", "é"];
   for (let i = 0; i < letters.length ** 4; i += 31) {
     const value = [0, 1, 2, 3].map((at) => letters[Math.floor(i / letters.length ** at) % letters.length]).join("");

@@ -1,4 +1,4 @@
-/** TLS of the World's network, with Node's own and openssl's client at the other end. */
+/** Tests TLS in the World's network against Node's TLS client and the openssl client. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import * as net from "node:net";
@@ -30,7 +30,7 @@ function dialling(own: Identity | null = null, more: Partial<TlsClientOptions> =
   return { current: () => shown, versions: ["TLSv1.2", "TLSv1.3"], ciphers: null, name: "localhost", ...more };
 }
 
-/** The same network, all of it in TLS. */
+/** Wraps a network so that every connection uses TLS. */
 function secured(network: Network): Network {
   const [serve, dial] = [serving(), dialling(null, { name: null })];
   return {
@@ -66,7 +66,7 @@ describe("TLS", () => {
     readonly refused: NetworkFault[];
   }
 
-  /** Sends back what comes. */
+  /** Starts an echo server. */
   async function listen(served: TlsServerOptions, more: Partial<ListenOptions> = {}): Promise<Listening> {
     const connections: Connection[] = [];
     const refused: NetworkFault[] = [];
@@ -117,7 +117,7 @@ describe("TLS", () => {
     ["another address", material(authority.issue({ addresses: ["10.0.0.1"] })), { name: "127.0.0.1" }, "10.0.0.1"],
     ["a certificate for clients", material(authority.issue({ purpose: "client" })), {}, "extended key usage"],
     ["no common version", material(server), { versions: ["TLSv1.2"] as const }, "no common TLS version"],
-  ])("who dials %s is told so", async (_, shown, how, told) => {
+  ])("connecting to a server with %s fails with that reason", async (_, shown, how, told) => {
     const { port, connections } = await listen(serving({ material: shown, versions: ["TLSv1.3"] }));
     await expect(dial(port, dialling(null, how))).rejects.toMatchObject({
       code: "untrusted",
@@ -126,7 +126,7 @@ describe("TLS", () => {
     expect(connections).toEqual([]);
   });
 
-  test("a name is checked only where one is asked for; an address is a name too", async () => {
+  test("host names and IP addresses are verified only on request", async () => {
     const { port } = await listen(serving({ material: material(authority.issue({ names: ["elsewhere.example"] })) }));
     expect(await echo(await dial(port, dialling(null, { name: null })))).toBe("hello");
     expect(await echo(await dial(port, dialling(null, { name: "127.0.0.1" })))).toBe("hello");
@@ -138,7 +138,7 @@ describe("TLS", () => {
     ["one of another authority", "requested", other.issue()],
     ["an expired one", "required", authority.issue({ untilHours: -0.1 })],
     ["one for servers", "required", authority.issue({ purpose: "server" })],
-  ] as const)("a client that shows %s is not let in where a certificate is %s", async (_, clients, own) => {
+  ] as const)("a client that presents %s is rejected if a certificate is %s", async (_, clients, own) => {
     for (const versions of [["TLSv1.2"], ["TLSv1.3"]] as const) {
       const { port, connections, refused } = await listen(serving({ clients }));
       const heard = await dial(port, dialling(own, { versions })).then(echo, (fault: NetworkFault) => fault.code);
@@ -162,7 +162,7 @@ describe("TLS", () => {
     expect(refused[0]?.detail).toContain(reason);
   });
 
-  test("a client without a certificate is let in where one is only asked for", async () => {
+  test("a client without a certificate is accepted if certificates are optional", async () => {
     const { port, connections } = await listen(serving({ clients: "requested" }));
     expect(await echo(await dial(port, dialling()))).toBe("hello");
     expect(connections[0]?.tls).toEqual({ subject: null });
@@ -175,7 +175,7 @@ describe("TLS", () => {
     ["that only servers may show", authority.issue({ purpose: "server" }), "UNSUPPORTED_CERTIFICATE"],
     ["that is missing", null, "CERTIFICATE_REQUIRED"],
     ["that stands for nobody", authority.issue({ subject: "CN=nobody" }), "CERTIFICATE_UNKNOWN"],
-  ])("a client is told that its certificate is refused: one %s", async (_, own, alert) => {
+  ])("a client receives an alert for a certificate %s", async (_, own, alert) => {
     const { port } = await listen(serving({ clients: "required", admits: (subject) => subject !== "CN=nobody" }));
     const ciphers = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
     for (const cipher of ciphers) {
@@ -197,7 +197,7 @@ describe("TLS", () => {
     ["that has expired", late, "CERTIFICATE_EXPIRED"],
     ["that is missing", null, "BAD_CERTIFICATE"],
     ["that stands for nobody", authority.issue({ subject: "CN=nobody" }), "CERTIFICATE_UNKNOWN"],
-  ])("with TLS 1.2 it is told before its handshake is over: one %s", async (_, own, alert) => {
+  ])("with TLS 1.2, a client receives an alert during the handshake for a certificate %s", async (_, own, alert) => {
     const { port } = await listen(serving({ clients: "required", admits: (subject) => subject !== "CN=nobody" }));
     for (let i = 0; i < 20; i++) {
       const options = { host: "127.0.0.1", port, servername: "localhost", ca: authority.certificate };
@@ -209,7 +209,7 @@ describe("TLS", () => {
     }
   });
 
-  test("a certificate that stands for nobody is not let in", async () => {
+  test("a certificate whose subject is not admitted is rejected", async () => {
     const { port, refused, connections } = await listen(
       serving({ clients: "required", admits: (subject) => subject !== "CN=nobody" }),
     );
@@ -222,7 +222,7 @@ describe("TLS", () => {
   });
 
   test.each(["requested", "required"] as const)(
-    "a certificate that OpenSSL can read and no authority has written harms nobody: %s",
+    "a malformed certificate that OpenSSL can parse is rejected without affecting other clients: %s",
     async (clients) => {
       const { port, connections, refused } = await listen(serving({ clients }));
       const { key, certificate } = other.issue({ subject: "CN=odd" });
@@ -235,7 +235,7 @@ describe("TLS", () => {
     },
   );
 
-  test("a session that is resumed has the client's name still", async () => {
+  test("a resumed session keeps the client's subject", async () => {
     const { port, connections } = await listen(serving({ clients: "required" }));
     const { key, chain: cert } = authority.issue({ subject: "CN=again" });
     let session: Buffer | undefined;
@@ -258,7 +258,7 @@ describe("TLS", () => {
     expect(connections.map((one) => one.tls?.subject)).toEqual(["CN=again", "CN=again"]);
   });
 
-  test("certificates change while connections live on", async () => {
+  test("certificates can be replaced while connections stay open", async () => {
     let shown = material(server);
     const { port } = await listen({ ...serving(), current: () => shown });
     const first = await dial(port, dialling());
@@ -272,14 +272,14 @@ describe("TLS", () => {
     ["a request in plain text", Buffer.from([0, 0, 0, 20, 0, 18, 0, 3]), "set security.protocol=SSL"],
     ["HTTP", Buffer.from("GET /metrics HTTP/1.1\r\n\r\n"), "a plaintext HTTP request"],
     ["noise", Buffer.from([0x16, 9, 9, 9]), "non-TLS data"],
-  ])("%s ends the connection, and the reason is told", async (_, sent, told) => {
+  ])("%s closes the connection, and the reason is reported", async (_, sent, told) => {
     const { port, refused } = await listen(serving());
     const socket = net.connect(port, "127.0.0.1", () => socket.write(sent)).on("error", () => undefined);
     await once(socket, "close");
     expect(refused.map((fault) => fault.message)).toEqual([expect.stringContaining(told)]);
   });
 
-  test("who dials a port in plain text is told that it speaks no TLS", async () => {
+  test("connecting to a plaintext port reports that it does not use TLS", async () => {
     const plain = net.createServer((socket) =>
       socket.on("error", () => undefined).once("data", () => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")),
     );
@@ -289,14 +289,14 @@ describe("TLS", () => {
     plain.close();
   });
 
-  test("who is not welcome is dropped before a handshake", async () => {
+  test("a peer that the listener's address filter rejects is dropped before the handshake", async () => {
     const welcomes = vi.fn(() => false);
     const { port, refused } = await listen(serving(), { welcomes });
     await expect(dial(port, dialling())).rejects.toMatchObject({ code: "reset" });
     expect([welcomes.mock.calls, refused]).toEqual([[[{ host: "127.0.0.1", port: expect.any(Number) as number }]], []]);
   });
 
-  test("a large write arrives whole, and its buffers are given back", async () => {
+  test("a large write arrives whole, and its buffers are released", async () => {
     const { port } = await listen(serving());
     const connection = await dial(port, dialling());
     const release = vi.fn();

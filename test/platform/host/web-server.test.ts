@@ -6,7 +6,7 @@ import { serveWeb } from "../../../src/platform/host/http/web-server.js";
 
 vi.mock("../../../src/platform/host/real-timers.js", () => import("./fakeable-timers.js"));
 
-test("an idle connection outlasts those of load balancers, and a request on it has no more time than the first", async () => {
+test("idle connections outlast load balancer timeouts, and later requests get no extra time", async () => {
   const ok = { status: 200, headers: {}, body: "ok" };
   const server = await serveWeb({ host: "127.0.0.1", port: 0, tls: null }, () => Promise.resolve(ok), ok);
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

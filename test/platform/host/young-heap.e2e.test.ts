@@ -25,7 +25,7 @@ setInterval(() => {
 }, 250);
 `;
 
-test("a thread at rest gives back the memory that new objects took while it was busy", async () => {
+test("an idle thread releases the young-generation memory that it allocated while busy", async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [built.script("young-heap.cjs", SCRIPT)]);
   expect(stdout).toBe("it was large, and is small\n");
 }, 60_000);

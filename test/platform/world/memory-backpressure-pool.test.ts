@@ -12,7 +12,7 @@ test("a holder may take half of what is free, and no more", () => {
   expect([399, 400, 401].map((bytes) => pool.admits(pool.lease(), bytes))).toEqual([true, true, false]);
 });
 
-test("one waiter at a time exceeds the limit, and smaller ones pass those that wait", async () => {
+test("one waiter at a time may exceed the limit, and smaller requests overtake waiting ones", async () => {
   const pool = newPool();
   const first = await pool.take(3 * LIMIT);
   const granted: number[] = [];

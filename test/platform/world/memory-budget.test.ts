@@ -62,7 +62,7 @@ test.each(KINDS)("%s alone may use three quarters of the limit, and other client
 });
 
 test.each([0, 4_000, 9_000, replicasMax(256 * MIB, 0)])(
-  "next to %i replicas, twenty leaking applications stay within the limit, and leave some to a small one",
+  "with %i replicas, twenty leaking applications stay within the limit and leave memory for a small one",
   (count) => {
     const budget = small();
     budget.adjust(Infinity, count);
@@ -192,7 +192,7 @@ test.each([
   expect(usage.top()?.fraction ?? 0).toBeLessThanOrEqual(0.5);
 });
 
-test("a client whose growth lies long back is no longer named", () => {
+test("a client that stopped growing long ago is no longer named", () => {
   const usage = new ClientMemoryUsage();
   for (let i = 0; i < 1_000; i++) usage.add(i < 970 ? client("old", "a") : client("new", "b"), 100, 1_000);
   expect(usage.top()?.client.clientId).toBe("new");

@@ -31,13 +31,13 @@ test("slow entries end a slice after 5 ms", async () => {
   expect(state.perTurn).toEqual([6, 5, 5, 4]);
 });
 
-test("fifty concurrent tasks share one slice per turn, and a short one with another name waits for one of them", async () => {
+test("fifty concurrent tasks share one slice per turn, and a short task of another name waits one slice", async () => {
   const { state, slices, visit } = loop(100);
   const long = entries(50).map(() => slices.forEach("loading", entries(1_000), () => visit()));
   await slices.forEach("listing", entries(10), () => visit());
   expect(state.perTurn).toHaveLength(3);
   await Promise.all(long);
-  expect(state.perTurn[0]).toBe(150); // each task takes one step before it first asks
+  expect(state.perTurn[0]).toBe(150); // each task takes one step before it first checks the slice
   expect(Math.max(...state.perTurn.slice(1))).toBe(99);
   expect(state.perTurn.reduce((sum, count) => sum + count)).toBe(50_010);
 });

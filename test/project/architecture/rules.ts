@@ -1,4 +1,7 @@
-/** The rules of the source tree (docs/internals/architecture.md), each a function from sources to complaints; none is a complaint. */
+/**
+ * The architecture rules (docs/internals/architecture.md). Each rule is a function from source files to a list of
+ * violations.
+ */
 import typescript from "typescript";
 import {
   classifyLines,
@@ -14,7 +17,7 @@ import {
 // Vitest resolves each use of an import through a proxy, which is too slow for every node of every file.
 import ts = typescript;
 
-/** The ten folders of src/. Each imports only those before it. */
+/** The ten top-level directories of src/. Each may import only from directories earlier in this list. */
 export const FOLDERS: readonly string[] = [
   "platform",
   "protocol",
@@ -54,7 +57,7 @@ const BROKER = [
   "broker/server",
 ];
 
-/** What each part of those folders may import beside itself. What is not listed is forbidden. */
+/** What each subdirectory may import besides itself. Any other import is forbidden. */
 export const INWARD: { readonly [part: string]: readonly string[] } = {
   "platform/base": [],
   "platform/format": ["platform/base"],
@@ -65,22 +68,23 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "protocol/records": [...WIRE, SCHEMAS],
   "protocol/security": WIRE,
   "protocol/schemas": [...WIRE, SECURITY],
-  "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
+  "protocol/reports": PLAIN, // types only: the data that commands, the console's server and its page exchange
 
-  "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code
+  "client/connection": [...WIRE, SECURITY], // the client side of Kafka's protocol, without broker code
   "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection"],
   "client/admin": [...WIRE, RECORDS, SECURITY, REPORTS, "client/connection", "client/cluster"],
   "client/producer": [...WIRE, RECORDS, SECURITY, "client/connection", "client/cluster", "client/admin"],
   "client/schemas": [...WIRE, SECURITY, SCHEMAS, "client/connection", "client/cluster"],
   "client/queue": [...WIRE, RECORDS, SECURITY, ...CLIENT],
 
-  "controller/raft": [...WORLD, REPORTS], // has not heard of topics
+  "controller/raft": [...WORLD, REPORTS], // independent of topics
   "controller/metadata": WIRE,
-  "controller/coordination": [...WIRE, REPORTS, "controller/metadata"], // not raft: another coordinator fits it too
+  // excludes raft, so that it works with other coordinators
+  "controller/coordination": [...WIRE, REPORTS, "controller/metadata"],
   "controller/quorum": [...WIRE, REPORTS, ...METADATA, "controller/raft"],
   "controller/zookeeper": [...WIRE, REPORTS, ...METADATA, "controller/raft"],
 
-  "broker/log": [...WIRE, RECORDS], // has not heard of replicas
+  "broker/log": [...WIRE, RECORDS], // independent of replicas
   "broker/replication": [...WIRE, RECORDS, "client/connection", ...METADATA, "broker/log"],
   "broker/tier": [...WIRE, RECORDS, ...REPLICAS],
   "broker/shards": [...WIRE, RECORDS, ...REPLICAS],
@@ -107,19 +111,19 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
     "node/metrics",
   ],
 
-  // The file of `kontiki apply`.
+  // The definition file that `kontiki apply` reads.
   "tools/cluster-file": [...PLAIN, HOST, SECURITY, "client/cluster", ...REGISTRY_CLIENT, "controller/metadata", "node"],
-  // It reads Kafka's files and writes those of a node, while neither runs. Only commands import it.
+  // Reads Kafka's files and writes a node's files while both are stopped. Only commands import it.
   "tools/takeover": [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...COORDINATORS, ...BROKER, "node", "tools"],
   tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],
   "console/page": [...PLAIN, REPORTS, "console/drawings"], // runs in a browser
-  // A client of the cluster, on a thread of its own: nothing imports it.
+  // A cluster client that runs on its own thread, so nothing imports it.
   "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools"],
 
-  "testing/sim-host": WIRE, // the twin of host/: the protocol for the size of a frame alone
-  // It looks into everything.
+  "testing/sim-host": WIRE, // the simulated counterpart of host/; needs the protocol only for frame sizes
+  // The simulator inspects every component.
   "testing/simulator": [
     ...WIRE,
     RECORDS,
@@ -169,16 +173,19 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   ],
 };
 
-/** In sim-host/ one file may touch the real world: it gives the simulation its turns between real macrotasks, and makes the globals throw meanwhile. */
+/**
+ * The only file in sim-host/ that may access the real environment. It runs the simulation between real macrotasks, and
+ * makes the globals throw while the simulation runs.
+ */
 export const SIM_OUTSIDE = "src/testing/sim-host/deterministic-event-loop.ts";
 
-/** Who may touch the real world. */
+/** Files that may access the real environment. */
 const isHost = (path: string) => path.startsWith("src/platform/host/") || path === SIM_OUTSIDE;
 
-/** Runs in a browser, which is its world. */
+/** The page runs in a browser and may use its APIs. */
 const isPage = (path: string) => path.startsWith("src/console/page/");
 
-/** @returns its key in INWARD; null for src/main.ts and the entry points, which join everything */
+/** @returns the path's key in INWARD, or null for src/main.ts and the entry points, which may import everything */
 export function folderOf(path: string): string | null {
   const [, folder, inner] = /^src\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? [];
   if (folder === undefined) return null;
@@ -198,7 +205,10 @@ export function checkDirections(sources: readonly Source[]): string[] {
   return complaints;
 }
 
-/** Who speaks Kafka's protocol: brokers, and clients of any kind. The rest of the server speaks in plain items and outcomes. */
+/**
+ * Code that may use Kafka message types: brokers and all clients. The rest of the server uses protocol-independent
+ * types.
+ */
 const SPEAKS_KAFKA = [
   "src/protocol/wire/",
   "src/client/",
@@ -206,12 +216,12 @@ const SPEAKS_KAFKA = [
   "src/broker/replication/follower/fetch-messages.ts",
   "src/broker/replication/follower/replica-client.ts",
   "src/node/identify-advertised-server.ts", // a client of other brokers
-  // Tools talk through client/admin, except where they move raw batches.
+  // Tools use client/admin, except where they transfer raw batches.
   "src/tools/perf/",
   "src/tools/copy/fetch-and-append-requests.ts",
   "src/tools/records/",
   "src/tools/console-views/records/",
-  "src/tools/takeover/kraft/metadata-record.ts", // the records of Kafka's own metadata
+  "src/tools/takeover/kraft/metadata-record.ts", // Kafka's KRaft metadata records
   "src/testing/simulator/",
   "src/testing/kit/",
   "src/testing/lab/",
@@ -225,7 +235,7 @@ export function checkSpeakers(sources: readonly Source[]): string[] {
 
 const PRINTS = /^(print|printBytes|printError|overwriteLine|standardInput|exit)$/;
 
-/** A tool returns what it has found, and its caller shows it: the command line, the console or a test. */
+/** A tool returns its results without printing. Its caller (the command line, the console or a test) displays them. */
 export function checkSilence(sources: readonly Source[]): string[] {
   return sources
     .filter(({ path }) => /^src\/(tools|client)\//.test(path))
@@ -234,7 +244,7 @@ export function checkSilence(sources: readonly Source[]): string[] {
     .flatMap(({ from, names }) => names.filter((name) => PRINTS.test(name)).map((name) => `${from} takes ${name}`));
 }
 
-/** Those that the rule lets through for nothing. */
+/** Returns the entries of SPEAKS_KAFKA that are unnecessary because they import no message type. */
 export function silentSpeakers(sources: readonly Source[]): readonly string[] {
   const imports = messageImports(sources);
   return SPEAKS_KAFKA.filter((speaker) => !imports.some(({ from }) => from.startsWith(speaker)));
@@ -250,7 +260,7 @@ function messageImports(sources: readonly Source[]) {
     );
 }
 
-/** Cycles between files, also those that only types close. */
+/** Finds import cycles between files, including cycles through type-only imports. */
 export function checkCycles(sources: readonly Source[]): string[] {
   const edges = new Map(sources.map((file) => [moduleOf(file), importsOf(file).map(({ module }) => module)]));
   const state = new Map<string, "open" | "done">();
@@ -267,7 +277,7 @@ export function checkCycles(sources: readonly Source[]): string[] {
   return complaints;
 }
 
-/** Files that `from` loads at run time, itself too, in folders that it is to do without. */
+/** Finds the files in the `without` directories that `from` loads at run time, including `from` itself. */
 export function checkReach(sources: readonly Source[], from: string, without: readonly string[]): string[] {
   const files = new Map(sources.map((file) => [file.path, file]));
   const reached = new Set([from]);
@@ -280,7 +290,7 @@ export function checkReach(sources: readonly Source[], from: string, without: re
     .map((path) => `${from} cannot do without ${path}`);
 }
 
-/** Who gives out metadata positions and broker epochs, and who looks into that one. */
+/** Code that issues metadata positions and broker epochs, and the test tools that inspect it. */
 const KNOWS_ORDER = /^src\/(controller\/(quorum|zookeeper|metadata)|testing\/(simulator|kit))\//;
 const OPAQUE = /(^|\.)(\w*[bB]rokerEpoch|replicaEpoch|image\.position)$/;
 const ORDERING = new Set([
@@ -290,7 +300,10 @@ const ORDERING = new Set([
   ts.SyntaxKind.GreaterThanEqualsToken,
 ]);
 
-/** Metadata positions and broker epochs are opaque to all but the coordinator that gave them out: others may not ask which comes first. */
+/**
+ * Metadata positions and broker epochs are opaque outside the coordinator that issued them, so other code may not
+ * compare their order.
+ */
 export function checkOpaque(sources: readonly Source[]): string[] {
   const complaints: string[] = [];
   for (const file of sources) {
@@ -315,7 +328,7 @@ const PURE_MODULES: { readonly [module: string]: RegExp } = {
   "node:util": /^(TextDecoder|TextEncoder)$/,
 };
 
-/** Built-in modules outside host/: only those, and only those names of them, that compute and do nothing else. */
+/** Outside host/, only pure functions of Node's built-in modules may be imported. */
 export function checkModules(sources: readonly Source[]): string[] {
   const complaints: string[] = [];
   for (const file of sources) {
@@ -336,7 +349,10 @@ export function checkModules(sources: readonly Source[]): string[] {
   return complaints;
 }
 
-/** For `import * as zlib`, `import zlib` and `require`: the properties that are read of it. */
+/**
+ * Returns the imported names. For `import * as zlib`, `import zlib` and `require`, these are the properties that the
+ * file reads.
+ */
 function namesTaken(file: Source, one: Import): readonly string[] {
   if (one.names.length > 0) return one.names;
   const aliases = new Set<string>();
@@ -387,12 +403,18 @@ const GLOBALS = new Set([
   "eval",
   "Function",
 ]);
-/** The one file that compiles code: it is made of declarations alone, and is given by name whatever it uses. */
+/**
+ * The only file that compiles code at run time. The code is generated solely from declarations, and receives its
+ * dependencies as named arguments.
+ */
 const MAKES_CODE = "src/protocol/wire/generated-code.ts";
 const NOT_IN_PAGE = /^(eval|Function|process|global|setImmediate|clearImmediate)$/;
 const LOCALE = /^(toLocale\w+|localeCompare)$/;
 
-/** Globals that reach the real world or depend on it. Pure uses of them are let through: `Math.max`, `new Date(wallMs)`, `Date.UTC`. */
+/**
+ * Finds globals that access or depend on the real environment. Pure uses are allowed: `Math.max`, `new Date(wallMs)`,
+ * `Date.UTC`.
+ */
 export function checkGlobals(sources: readonly Source[]): string[] {
   const complaints: string[] = [];
   for (const file of sources) {
@@ -421,7 +443,7 @@ export function checkGlobals(sources: readonly Source[]): string[] {
 const BUILT_IN_CLASS =
   /^(\w*Error|Promise|Object|Function|Array|Map|Set|Date|RegExp|DataView|Buffer|\w*ArrayBuffer|\w+\d\w*Array)$/;
 
-/** `instanceof` on a built-in class is false for a value of another context, as under Jest. */
+/** `instanceof` on a built-in class is false for a value from another VM context, as under Jest. */
 export function checkInstanceOf(sources: readonly Source[]): string[] {
   return sources
     .filter((file) => file.path !== "src/platform/base/cross-realm-type-checks.ts" && !isPage(file.path))
@@ -439,7 +461,7 @@ export function checkInstanceOf(sources: readonly Source[]): string[] {
 const MAKES_MARKUP =
   /^(innerHTML|outerHTML|dangerouslySetInnerHTML|insertAdjacentHTML|setHTMLUnsafe|createContextualFragment|DOMParser|srcdoc)$/i;
 
-/** In the page a record or a name stays text, since nothing there can turn text into markup. */
+/** The page may use no API that turns text into markup, so records and names are always rendered as text. */
 export function checkMarkup(sources: readonly Source[]): string[] {
   const complaints: string[] = [];
   for (const file of sources) {
@@ -454,7 +476,7 @@ export function checkMarkup(sources: readonly Source[]): string[] {
 
 const FAKED = /^((set|clear)(Timeout|Interval|Immediate)|queueMicrotask|performance)$/;
 
-/** What a test may have faked comes from host/real-timers.ts. */
+/** Timers must be imported from host/real-timers.ts, because a test may fake the global timers. */
 export function checkTimers(sources: readonly Source[]): string[] {
   return sources
     .filter((file) => file.path.startsWith("src/platform/host/") && file.path !== "src/platform/host/real-timers.ts")
@@ -508,12 +530,15 @@ function isMutableCollection(declaration: ts.VariableDeclaration): boolean {
   const value = declaration.initializer;
   const type = declaration.type?.getText() ?? "";
   if (value === undefined || /^(Readonly\w*<|readonly |\{ readonly )/.test(type)) return false;
-  if (ts.isArrayLiteralExpression(value)) return type === "" || /\[\]$|^(Array|Map|Set)</.test(type); // a named type speaks for itself
+  // a named type is trusted to be read-only
+  if (ts.isArrayLiteralExpression(value)) return type === "" || /\[\]$|^(Array|Map|Set)</.test(type);
   if (ts.isObjectLiteralExpression(value)) return value.properties.length === 0;
   return ts.isNewExpression(value) && ts.isIdentifier(value.expression) && COLLECTIONS.has(value.expression.text);
 }
 
-/** Each outside package lives behind one file of ours, or the few that are named; a name that ends in `/` is a whole folder. */
+/**
+ * Each third-party package may be imported only by its listed files. A path that ends in `/` covers a whole directory.
+ */
 export function checkPackages(
   sources: readonly Source[],
   homes: { readonly [name: string]: readonly string[] },
@@ -529,7 +554,7 @@ export function checkPackages(
 
 /**
  * Comment-only lines do not count, so that the limit never discourages an explanation.
- * @param grown files that are longer already: they may not grow further
+ * @param grown files that already exceed the limit and may not grow further
  */
 export function checkLengths(
   sources: readonly Source[],

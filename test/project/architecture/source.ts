@@ -1,11 +1,14 @@
-/** What the architecture rules look at: each file's imports, uses of globals and module-level state, from its syntax tree. */
+/**
+ * Extracts each file's imports, uses of globals and module-level state from its syntax tree, for the architecture
+ * rules.
+ */
 import typescript from "typescript";
 
 // Vitest resolves each use of an import through a proxy, which is too slow for every node of every file.
 import ts = typescript;
 
 export interface Source {
-  /** From the repository's root, with `/`. */
+  /** Relative to the repository root, with `/` as the separator. */
   readonly path: string;
   readonly text: string;
   readonly tree: ts.SourceFile;
@@ -15,7 +18,7 @@ export interface Import {
   readonly from: string;
   /** Relative imports as a path from the repository's root (.ts), packages by name, built-in modules with `node:`. */
   readonly module: string;
-  /** Names taken; empty if it is taken whole. */
+  /** The imported names; empty if the whole module is imported. */
   readonly names: readonly string[];
   readonly typesOnly: boolean;
 }
@@ -24,10 +27,10 @@ export function source(path: string, text: string): Source {
   return { path, text, tree: ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true) };
 }
 
-/** As imports name a file: they do not say whether it has JSX. */
+/** The file's path as imports resolve it, with .tsx normalized to .ts. */
 export const moduleOf = (file: Source) => file.path.replace(/\.tsx$/, ".ts");
 
-/** Several rules ask for the imports of each file. */
+/** Cached because several rules need each file's imports. */
 const importsByFile = new WeakMap<Source, readonly Import[]>();
 
 export function importsOf(file: Source): readonly Import[] {
@@ -127,7 +130,7 @@ function resolve(from: string, module: string): string {
   return parts.join("/").replace(/\.js$/, ".ts");
 }
 
-/** `@scope/name/inner` is of the package `@scope/name`. */
+/** `@scope/name/inner` belongs to the package `@scope/name`. */
 export function packageOf(module: string): string | null {
   if (module.startsWith("node:") || module.startsWith("src/") || module.startsWith("(")) return null;
   return module
@@ -136,7 +139,10 @@ export function packageOf(module: string): string | null {
     .join("/");
 }
 
-/** Uses of a name that the file itself does not declare, so of a global: with the node, for a look at what is done with it. */
+/**
+ * Finds uses of globals, meaning names that the file does not declare. Includes the syntax node, so that a rule can
+ * inspect the usage.
+ */
 export function globalsUsed(
   file: Source,
   names: Pick<ReadonlySet<string>, "has">,
@@ -162,7 +168,7 @@ export function globalsUsed(
   return used.filter(({ name }) => !declared.has(name));
 }
 
-/** Not a property's name, a label, or a part of a type. */
+/** False for a property name, a label or a part of a type. */
 function isValue(node: ts.Identifier): boolean {
   const parent = node.parent;
   if (ts.isPropertyAccessExpression(parent)) return parent.expression === node;

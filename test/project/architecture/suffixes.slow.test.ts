@@ -27,13 +27,13 @@ test.each([
     "a simulated cluster, by src/testing/simulator/run-plan.ts",
     "slow",
   ],
-])("a quick test whose helper has %s is refused, and the advised name is accepted", (line, what, suffix) => {
+])("a quick test whose helper has %s is rejected, and the suggested name is accepted", (line, what, suffix) => {
   const check = (path: string) => checkSuffixes([source(path, 'import "./stage.js";'), source("test/stage.ts", line)]);
   expect(check("test/a.test.ts")).toEqual([`test/a.test.ts can start ${what}: name it *.${suffix}.test.ts`]);
   expect(check(`test/a.${suffix}.test.ts`)).toEqual([]);
 });
 
-test("a slow test starts no process, a new smoke test is refused, and types start nothing", () => {
+test("a slow test may not start a process, new smoke tests are rejected, and type imports are ignored", () => {
   const check = (path: string, text: string) => checkSuffixes([source(path, text)]);
   expect(check("test/a.slow.test.ts", 'import "node:child_process";')).toHaveLength(1);
   expect(check("test/a.smoke.test.ts", "")).toEqual(["test/a.smoke.test.ts is not among the listed smoke tests"]);

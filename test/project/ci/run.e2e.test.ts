@@ -89,7 +89,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
   };
 }
 
-test("npm test comes first, all is counted, the twenty slowest files are named, and the reports are kept", () => {
+test("npm test runs first, and the run totals all tests, lists the 20 slowest files and keeps reports", () => {
   const { status, stdout, last, calls, kept } = run();
   expect([status, last]).toEqual([0, "34 passed, 0 failed, 0 skipped"]);
   expect(calls.slice(0, 3).map((call) => call.split(" ", 2).join(" "))).toEqual(["npm ci", "npm run", "npm test"]);
@@ -124,14 +124,14 @@ test("a listed test may be skipped, but no more often than listed, and no other"
   }
 });
 
-test("a foreign client that could not be installed fails the run", () => {
+test("a third-party client that could not be installed fails the run", () => {
   const script = 'echo "skipped: kcat: not here"; echo "1 0 1" >>"$KONTIKI_CI_COUNTS"';
   const { status, stdout } = run({ "test/harness/foreign/run.sh": script });
   expect(status).toBe(1);
   expect(stdout).toContain("not listed in .ci/checks/skips.mjs: foreign-clients: skipped: kcat: not here\n");
 });
 
-test("--full runs every step without a filter, and so all that the gate leaves out", () => {
+test("--full runs every step unfiltered, including everything that the gate skips", () => {
   const vitest = "node node_modules/vitest/vitest.mjs run --config test/vitest.config.mts";
   const { status, calls, kept } = runWith(["--full"]);
   expect(status).toBe(0);

@@ -1,4 +1,7 @@
-/** The commands of docs/operate/security.md and certificates.md that make certificates, run in a shell as a reader pastes them; `scp` copies to folders that stand for the nodes. */
+/**
+ * Runs the certificate commands of docs/operate/security.md and certificates.md in a shell, as a reader would paste
+ * them. `scp` copies to directories that represent the nodes.
+ */
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,7 +15,7 @@ const PAGE = ["security.md", "certificates.md"]
   .join("\n");
 const NODES = [1, 2, 3];
 
-/** Those below a heading that call openssl, in their order. */
+/** Returns the shell blocks under a heading that handle certificates, in page order. */
 function blocksOf(heading: string): readonly string[] {
   const section = PAGE.slice(PAGE.indexOf(`\n## ${heading}\n`) + 1).split(/^## /m)[1] ?? "";
   return [...section.matchAll(/^```sh\n([^]*?)^```$/gm)]
@@ -35,7 +38,7 @@ function command(name: string, line: string): void {
   chmodSync(join(folder, "bin", name), 0o755);
 }
 
-/** @returns what the shell says that the block was pasted into */
+/** @returns the output of a shell into which the block was pasted */
 function paste(block: string): string {
   const env = { ...process.env, PATH: `${join(folder, "bin")}:${process.env["PATH"]}` };
   const input = `${block}\necho "status $?, and the shell is there"\n`;
@@ -44,7 +47,7 @@ function paste(block: string): string {
 
 const nodeFile = (n: number, name: string) => readFileSync(join(folder, `kafka-${n}`, name), "utf8");
 
-/** What each node has: its key and certificate belong together, and the others trust it. */
+/** Checks that each node's key matches its certificate, and that the other nodes trust the certificate. */
 function checkNodes(): void {
   for (const n of NODES) {
     const pem = nodeFile(n, "node.pem");
@@ -55,7 +58,7 @@ function checkNodes(): void {
   }
 }
 
-test("an authority is replaced again and again, with renewals between, and no node is left with what the others do not trust", () => {
+test("nodes trust each other at every step of repeated CA rotations and certificate renewals", () => {
   expect(replacing).toHaveLength(4);
   expect(paste(first)).toBe("status 0, and the shell is there");
   checkNodes();
@@ -67,7 +70,7 @@ test("an authority is replaced again and again, with renewals between, and no no
   expect(nodeFile(1, "ca.pem").match(/BEGIN/g)).toHaveLength(1);
 });
 
-test("where a command fails, those behind it are not run, and the reader's shell goes on", () => {
+test("a failed command skips the rest of its block without exiting the reader's shell", () => {
   paste(first);
   const before = NODES.map((n) => nodeFile(n, "node.pem") + nodeFile(n, "ca.pem"));
   command("openssl", "echo 'no entropy' >&2; exit 1");

@@ -1,4 +1,7 @@
-/** Comments give the rule itself, its KIP or paper, or a page under docs/: nothing that a clone does not have. */
+/**
+ * Comments must state the rule itself or cite a KIP, a paper or a page under docs/, never a document that is missing
+ * from a clone.
+ */
 import { execFileSync } from "node:child_process";
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
@@ -13,7 +16,7 @@ test("nothing cites a page that a clone does not have", () => {
       encoding: "utf8",
     });
   } catch {
-    // git grep ends with 1 where it finds nothing
+    // git grep exits with 1 if nothing matches
   }
   expect(found.split("\n").filter((line) => line !== "")).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** The files that the tests of the manual read. All paths are relative to the repository. */
+/** The files that the documentation tests read. All paths are relative to the repository. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, posix, resolve } from "node:path";
 
@@ -6,7 +6,7 @@ export const ROOT = resolve(__dirname, "../../..");
 
 export const text = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
-/** Lists the files below a folder, without installed packages. */
+/** Lists the files below a directory, excluding installed packages. */
 export function filesIn(folder: string): string[] {
   return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;

@@ -1,4 +1,4 @@
-/** Links, anchors, paths and scripts that the pages name exist, and so do the pages that the code names. */
+/** Every link, anchor, path and script in the documentation exists, and so does every page that the code mentions. */
 import { existsSync } from "node:fs";
 import { join, posix } from "node:path";
 import { expect, test } from "vitest";
@@ -8,7 +8,10 @@ const CODE = ["src", "test", "deploy", ".ci"].flatMap(filesIn);
 const READMES = ["README.md", ...CODE.filter((path) => path.endsWith("/README.md"))];
 const MANUAL = [...READMES, ...PAGES, ".github/CONTRIBUTING.md", ".github/SECURITY.md"];
 
-/** Names the headings as GitHub does. Repeated headings are not numbered: a link to one would break unnoticed. */
+/**
+ * Derives anchors from headings as GitHub does. Repeated headings are not numbered, because a link to a numbered anchor
+ * would break unnoticed.
+ */
 function anchorsOf(page: string): readonly string[] {
   return found(prose(page), /^#+ (.*)$/gm).map((title) =>
     title
@@ -26,13 +29,13 @@ function exists(target: string): boolean {
   return anchor === undefined ? existsSync(join(ROOT, path)) : anchors.get(path)?.includes(anchor) === true;
 }
 
-test.each(MANUAL)("every link of %s leads somewhere", (page) => {
+test.each(MANUAL)("every link in %s resolves", (page) => {
   expect(linksOf(page).filter((target) => !exists(target))).toEqual([]);
 });
 
 const FILE_NAMES = new Set(CODE.map((path) => posix.basename(path)));
 
-test.each(MANUAL)("every file that %s names is there", (page) => {
+test.each(MANUAL)("every file that %s mentions exists", (page) => {
   const paths = found(
     text(page),
     /(?<=^|[\s`(])((?:src|test|deploy|proto|docs|\.ci)\/[\w./-]*[\w/])(?![\w./-]*[*<{])/gm,
@@ -51,7 +54,7 @@ test("every script that a page names is in package.json", () => {
   expect(missing).toEqual([]);
 });
 
-test("every page that a comment or a message names is there", () => {
+test("every page that a comment or a message mentions exists", () => {
   const missing = CODE.filter((path) => !/^test\/(harness\/released|fixtures)\//.test(path)).flatMap((path) =>
     found(text(path), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g)
       .filter((target) => !exists(target))

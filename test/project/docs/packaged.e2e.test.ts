@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { linksOf, ROOT, text } from "./files.js";
 
-/** Asks npm about a copy without the build and its scripts, which would take most of the time. */
+/** Runs npm on a copy without the build output and scripts, which would take most of the time. */
 function packagedFiles(): readonly string[] {
   const cwd = mkdtempSync(join(tmpdir(), "kontiki-packaged-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));

@@ -1,4 +1,4 @@
-/** The pages say what the code says. `npm run docs` writes what they have from the code. */
+/** The generated sections of the documentation match the code. `npm run docs` regenerates them. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -7,10 +7,10 @@ import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { PAGES, ROOT, text } from "./files.js";
 import { PARTS } from "./written.js";
 
-/** `<!-- NAME: written by npm run docs -->`, the part, `<!-- end -->`. */
+/** Matches a generated section between `<!-- NAME: written by npm run docs -->` and `<!-- end -->`. */
 const PART = /(<!-- ([^:\n]+): written by npm run docs -->\n)([^]*?)(<!-- end -->)/g;
 
-test.each(PAGES)("what %s has from the code is what the code says; `npm run docs` writes it", async (page) => {
+test.each(PAGES)("the generated sections of %s match the code (npm run docs regenerates them)", async (page) => {
   let written = text(page);
   for (const [whole, begin = "", name = "", before = "", end = ""] of text(page).matchAll(PART)) {
     const part = PARTS[name];
@@ -22,12 +22,12 @@ test.each(PAGES)("what %s has from the code is what the code says; `npm run docs
   expect(written, "a new entry needs its description").not.toContain("(say here");
 });
 
-test("every part stands in one page", () => {
+test("every generated section appears in exactly one page", () => {
   const named = PAGES.flatMap((page) => [...text(page).matchAll(PART)].map(([, , name]) => name));
   expect(named.sort()).toEqual(Object.keys(PARTS).sort());
 });
 
-test("the package, the program, the chart and the pages have one version", async () => {
+test("the package, the program, the chart and the documentation have the same version", async () => {
   const { VERSIONED } = (await import(pathToFileURL(join(ROOT, ".ci/release/set-version.mjs")).href)) as {
     readonly VERSIONED: readonly string[];
   };

@@ -1,4 +1,4 @@
-/** The run of docs/operate/security.md ends where a step of it fails, whoever still writes then. */
+/** The runbook test for docs/operate/security.md stops at a failed step, even if a producer is still running. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,10 +13,10 @@ const [page, program] = process.argv.slice(1);
 await followSecurity(page, program, (what, body) => body().then(() => true, (error) => console.log(what, error.message)));
 `;
 
-test("a step that fails while a client writes is told, and the run ends", () => {
+test("a step that fails while a client is producing is reported and ends the run", () => {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-runbook-test-"));
   const program = join(folder, "kontiki.mjs");
-  writeFileSync(program, "process.stdin.resume();"); // as `kontiki produce`, which reads until its input ends
+  writeFileSync(program, "process.stdin.resume();"); // like `kontiki produce`, which reads until its input ends
   try {
     const said = execFileSync(process.execPath, ["--input-type=module", "-e", RUN, PAGE, program], {
       encoding: "utf8",

@@ -1,4 +1,7 @@
-/** The parts of the pages in docs/ that are written from the code, each a function that gives its text. `pages.test.ts` puts them in. */
+/**
+ * The generated sections of the pages in docs/. Each is a function that returns its text, which `pages.test.ts`
+ * inserts.
+ */
 import { existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,7 +16,7 @@ import { FOLDERS, INWARD } from "../architecture/rules.js";
 import { kafkaDeclarations } from "../../golden.js";
 import { ROOT, text as read } from "./files.js";
 
-/** Takes the text that stands there, for what is written by hand in it, and gives the new one. */
+/** Returns a section's new text. Receives the current text in order to preserve its handwritten parts. */
 export type Part = (before: string) => string | Promise<string>;
 
 export const PARTS: { readonly [name: string]: Part } = {
@@ -42,7 +45,10 @@ const NO_BREAK = "\u00a0";
 
 const FOLDER_COLUMN = 18;
 
-/** Lists the ten folders, what each imports, and its parts. The descriptions are written by hand, and kept. */
+/**
+ * Lists the ten top-level directories with their imports and subdirectories. The handwritten descriptions are
+ * preserved.
+ */
 function folders(before: string): string {
   const descriptions = folderDescriptions(before);
   const indent = " ".repeat(FOLDER_COLUMN);
@@ -63,7 +69,7 @@ function folders(before: string): string {
 
 const topOf = (part: string) => part.replace(/\/.*/, "");
 
-/** Reads the descriptions back from that list, by the folder's path in src/. */
+/** Parses the descriptions from that list, keyed by the directory's path in src/. */
 function folderDescriptions(list: string): ReadonlyMap<string, string> {
   const descriptions = new Map<string, string>();
   let folder = "";
@@ -80,7 +86,7 @@ interface Forwarding {
   releasedModules(): readonly { readonly from: string; readonly to: string | null }[];
 }
 
-/** Lists the modules of bcfcd22 that have no forwarding file, by their folder in dist/. */
+/** Lists the modules of bcfcd22 that have no forwarding file, grouped by their directory in dist/. */
 async function mergedModules(): Promise<string> {
   const forwarding = (await import(pathToFileURL(join(ROOT, ".ci/compat/forward.mjs")).href)) as Forwarding;
   const merged = forwarding.releasedModules().flatMap(({ from, to }) => (to === null ? [from] : []));
@@ -93,7 +99,7 @@ async function mergedModules(): Promise<string> {
 
 // ---- invariants.md
 
-/** By the headings that stand between them in all.ts. */
+/** Lists the invariants, grouped by the headings in all.ts. */
 function invariants(): string {
   const source = read("src/testing/simulator/invariants/all.ts");
   const list = /INVARIANTS: [^=]*= \[\n([^]*?)\n\];/.exec(source)?.[1] ?? "";
@@ -114,7 +120,7 @@ function rulesForClients(): string {
   return RULES.map(property).join("\n");
 }
 
-/** What invariants and rules for clients have in common. */
+/** Formats the fields that invariants and client rules share. */
 function property(one: { readonly name: string; readonly source: string; readonly says: string }): string {
   return wrapped(`\`${one.name}\`: ${one.says} (${one.source})`, "- ", "  ");
 }
@@ -127,11 +133,11 @@ interface KafkaRequest {
   readonly name: string;
   readonly validVersions: string;
   readonly listeners?: readonly string[];
-  /** The last version is offered to nobody unless a broker is told to. */
+  /** The latest version is advertised only if the broker is configured to enable it. */
   readonly latestVersionUnstable?: boolean;
 }
 
-/** What brokers of Apache Kafka answer. */
+/** The requests that Apache Kafka brokers serve. */
 function kafkaRequests(): readonly KafkaRequest[] {
   const { messages } = kafkaDeclarations<{ readonly messages: readonly KafkaRequest[] }>("messages.json");
   return messages
@@ -210,7 +216,7 @@ function kafkaSettings(): string {
   );
 }
 
-/** Those of Kafka 3.9 that count where ZooKeeper coordinates. What they are is written by hand, and kept. */
+/** Lists the Kafka 3.9 settings that apply in ZooKeeper mode. The handwritten descriptions are preserved. */
 function zookeeperSettings(before: string): string {
   const words = new Map(
     [...before.matchAll(/^\| `([^`]+)` +\|[^|]*\| (.*?) +\|$/gm)].map(([, name, text]) => [name, text]),
@@ -269,14 +275,14 @@ function given(value: string | null): string {
 
 // ---- text
 
-/** Columns that line up. */
+/** Formats a table with aligned columns. */
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)));
   const line = (cells: readonly string[]) => `| ${cells.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(" | ")} |`;
   return [line(head), `|${widths.map((width) => "-".repeat(width + 2)).join("|")}|`, ...rows.map(line)].join("\n");
 }
 
-/** A blank, but none within code. */
+/** Matches a space outside inline code. */
 const BETWEEN_WORDS = / (?=(?:[^`]*`[^`]*`)*[^`]*$)/;
 
 function wrapped(text: string, first = "", next = ""): string {

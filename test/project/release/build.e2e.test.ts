@@ -1,4 +1,4 @@
-/** The build, on a project of a few files. */
+/** Tests the build on a project of a few files. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -78,7 +78,7 @@ test("dist/ follows the sources, and keeps nothing of an earlier build", () => {
   expect(read("dist/queue.js")).toContain("changed");
 });
 
-test("a machine without binaries of the compiler and the bundler gets all modules, and is told what it lacks", () => {
+test("without compiler and bundler binaries, the build emits all modules and reports what is missing", () => {
   const { read, build, built } = project(["typescript", "@types"]);
   const { status, stderr } = build();
   expect(stderr).toMatch(/version 6 runs[^]*the console has no page/);

@@ -1,4 +1,7 @@
-/** `exports` has let people import any file of dist/. Each path of the build of bcfcd22 still leads to its module. */
+/**
+ * `exports` allowed users to import any file in dist/, so every path from the bcfcd22 build must still resolve to its
+ * module.
+ */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -6,7 +9,7 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 
 const ROOT = resolve(__dirname, "../../..");
-/** Loading one of these starts a process's or a thread's work. */
+/** Entry points: loading one of these modules starts a process's or a thread's work. */
 const PROGRAMS = [
   "app/controller-thread",
   "console/thread",
@@ -24,7 +27,7 @@ const modules = run(`
 `) as readonly { readonly from: string; readonly to: string | null }[];
 const kept = modules.filter(({ to }) => to !== null);
 
-test("an old path gives the same module as the new one, to require and to import", () => {
+test("an old path resolves to the same module as the new path, with both require and import", () => {
   const wrong = run(`
     import { createRequire } from "node:module";
     import { releasedModules } from "./.ci/compat/forward.mjs";
@@ -43,7 +46,7 @@ test("an old path gives the same module as the new one, to require and to import
   expect(wrong).toEqual([]);
 });
 
-test("an old path has declarations, which lead to the new ones", () => {
+test("an old path has type declarations that forward to the new path", () => {
   const leadsThere = ({ from, to }: (typeof kept)[number]) => {
     const [, target = ""] =
       /^export \* from "(.*)\.js";\n$/.exec(readFileSync(join(ROOT, `dist/${from}.d.ts`), "utf8")) ?? [];

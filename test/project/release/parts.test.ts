@@ -1,4 +1,4 @@
-/** The decisions of `npm run release`. `npm run test:release` runs the whole. */
+/** Unit tests for the logic of `npm run release`. `npm run test:release` runs a complete release. */
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +21,7 @@ type Document = Record<"manifests" | "layers", [Descriptor, Descriptor, Descript
   config: Descriptor;
 };
 
-/** A function of a script, which has no types. */
+/** Loads a function from an untyped script. */
 async function load<Result>(script: string, name: string): Promise<(...given: unknown[]) => Result> {
   const url = pathToFileURL(resolve(__dirname, `../../../.ci/release/${script}.mjs`)).href;
   return ((await import(url)) as Record<string, unknown>)[name] as (...given: unknown[]) => Result;
@@ -32,12 +32,12 @@ const paths = (entries: readonly Entry[]) => entries.map(({ path }) => path);
 const sha256 = (bytes: Buffer) => createHash("sha256").update(bytes).digest("hex");
 const RELEASE = { name: "kontiki", version: "1.2.3", commit: { id: "abc", time: "2026-01-02T03:04:05Z" } };
 
-test("the pins have the Dockerfile's Node and the image's packages; `npm run release -- --pin` renews them", async () => {
+test("the pins match the Dockerfile's Node and the image's packages (npm run release -- --pin renews them)", async () => {
   const readPins = await load<object>("pins", "readPins");
   expect(Object.keys(readPins())).toEqual(["amd64", "arm64"]);
 });
 
-test("a version is refused if it was released before, or if the changelog has no entry for it", async () => {
+test("a version is rejected if it was already released or has no changelog entry", async () => {
   const checkVersion = await load<undefined>("version", "checkVersion");
   const source = mkdtempSync(join(tmpdir(), "kontiki-version-"));
   onTestFinished(() => rmSync(source, { recursive: true }));
@@ -55,7 +55,7 @@ test("a version is refused if it was released before, or if the changelog has no
   expect(after("docs/reference/changelog.md", "# Changelog\r\n\r\n## 1.3.0\r\n")).not.toThrow();
 });
 
-test("a layer has one order, and each folder before its files with the mode that it was given", async () => {
+test("layer entries are sorted, and each directory precedes its files and keeps its given mode", async () => {
   const withParents = await load<Entry[]>("entries", "withParents");
   const given = [file("tmp/a/x"), { path: "tmp", mode: 0o1777 }, file("Z"), file("ä")];
   expect(withParents(given)).toMatchObject([
@@ -68,13 +68,13 @@ test("a layer has one order, and each folder before its files with the mode that
   expect(withParents(given.toReversed())).toEqual(withParents(given));
 });
 
-test("checksums are lines of sha256sum", async () => {
+test("checksums use the sha256sum format", async () => {
   const checksums = await load<Entry>("entries", "checksums");
   const empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
   expect(checksums([file("b/c"), file("a")]).content.toString()).toBe(`${empty}  a\n${empty}  b/c\n`);
 });
 
-test("the chart leaves out what .helmignore names, and a pattern that is not understood stops the release", async () => {
+test("the chart excludes files matched by .helmignore, and an unsupported pattern stops the release", async () => {
   const chartEntries = await load<Entry[]>("select", "chartEntries");
   const files = ["ci/a.yaml", "alerts/ci", "alerts/a.md", "amd", "Chart.yaml"].map((path) => file(path));
   const chart = (ignore: string) => paths(chartEntries("k", [...files, file(".helmignore", ignore)]));
@@ -97,7 +97,7 @@ test("a compiled package that npm has silently left out stops the release", asyn
   expect(() => shippedPackages({ packages }, "arm64", there)).toThrow("npm has not installed arm");
 });
 
-test("the tag leads to an image for each processor and to its SBOM, by digests that hold", async () => {
+test("the tag references an image and an SBOM for each architecture, by valid digests", async () => {
   const layout = await load<{ files: Entry[]; digest: string }>("oci", "layout");
   const layers = [{ diffId: "00", gzipped: Buffer.from("layer") }];
   const images = ["amd64", "arm64"].map((arch) => ({ arch, config: { User: "1" }, sbom: { name: arch }, layers }));
@@ -136,7 +136,7 @@ test("the archive for docker load has a manifest.json, and the same image as the
   expect(paths((await load<{ files: Entry[] }>("oci", "layout"))(RELEASE, [image]).files)).toContain(manifest.Config);
 });
 
-test("the SBOM names packages as scanners look them up, and the sources of what is linked in", async () => {
+test("the SBOM identifies packages as scanners expect, and lists the sources of linked code", async () => {
   const [npm, debian] = [await load<object>("sbom", "npmComponent"), await load<object>("sbom", "debianComponent")];
   expect(
     npm("node_modules/a/node_modules/@b/c", { version: "1.0.0", license: "SEE LICENSE", integrity: "sha512-/w==" }),

@@ -1,20 +1,23 @@
-/** Benchmarks and other scripts load modules of dist/ by their paths, which no compiler follows when a module moves. */
+/**
+ * Benchmarks and other scripts load modules from dist/ by path. The compiler does not check these paths when a module
+ * moves.
+ */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
 
 const ROOT = resolve(__dirname, "../../..");
-/** These use the package as its users do, or as a released build had it. */
+/** These scripts use the package's public interface or the layout of a released build. */
 const NOT_CHECKED = /^test\/harness\/(runners|released\/[0-9a-f]{7,})\//;
-/** A path in dist/ begins with one of these folders, of today or of the released builds. */
+/** A path in dist/ begins with one of these directories, from the current or a released build. */
 const FOLDERS = new Set([
   ...readdirSync(join(ROOT, "src")),
   ...(readFileSync(join(ROOT, ".ci/compat/released-modules.txt"), "utf8").match(/^[\w-]+(?=\/)/gm) ?? []),
 ]);
 
 interface Load {
-  /** Its path in src/, without the ending. */
+  /** The path in src/, without the file extension. */
   readonly module: string;
   readonly names: readonly string[];
 }
@@ -22,7 +25,9 @@ interface Load {
 const parse = (file: string, text = readFileSync(file, "utf8")) =>
   ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
 
-/** Reads "../dist/a/b.js" and `${dist}/a/b.js`, and "a/b.js" or "a/b" where a function puts the folder in front. */
+/**
+ * Recognizes "../dist/a/b.js" and `${dist}/a/b.js`, and also "a/b.js" or "a/b" where a function prepends the directory.
+ */
 function moduleIn(text: string, isImport: boolean): string | null {
   const inDist = /(?:^|\/)dist\/([\w/-]+)\.js$/.exec(text)?.[1];
   if (inDist !== undefined || isImport) return inDist ?? null;
@@ -30,7 +35,10 @@ function moduleIn(text: string, isImport: boolean): string | null {
   return FOLDERS.has(folder) ? module : null;
 }
 
-/** The names that are taken from the module whose path this literal is; null if nothing shows that it is loaded. */
+/**
+ * Returns the names imported from the module at this path literal, or null if nothing indicates that the module is
+ * loaded.
+ */
 function namesTaken(literal: ts.Node): string[] | null {
   let node = literal.parent;
   if (ts.isImportDeclaration(node)) {
@@ -103,7 +111,7 @@ function scriptsIn(folder: string): string[] {
   });
 }
 
-test("each module that a script loads from dist/ exists, and exports the names that the script takes", () => {
+test("each module that a script loads from dist/ exists and exports the names that the script uses", () => {
   const loads = scriptsIn("test").flatMap((script) => {
     const text = readFileSync(join(ROOT, script), "utf8");
     return /\bdist\b/i.test(text) ? loadsOf(parse(script, text)).map((load) => ({ script, load })) : [];
@@ -121,6 +129,6 @@ test.each([
   ['const { Queue } = require("../dist/queue.js");', "queue exports no Queue"],
   ['const { assert } = ours("./base/assert.js");', "there is no src/base/assert.ts"],
   ['spawn("node", ["dist/gone.js"]);', "there is no src/gone.ts"],
-])("the check sees what is wrong with %s", (script, error) => {
+])("the check detects the error in %s", (script, error) => {
   expect(loadsOf(parse("script.mjs", script)).flatMap(errorsOf)).toEqual([error]);
 });

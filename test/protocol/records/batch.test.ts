@@ -31,7 +31,7 @@ const newRecord: fc.Arbitrary<NewRecord> = fc.record({
 });
 const plain = (bytes: Uint8Array | null) => (bytes === null ? null : toHex(bytes));
 
-test.each(CODECS)("what is built with %s is read back", (codec) => {
+test.each(CODECS)("a batch built with %s round-trips", (codec) => {
   fc.assert(
     fc.property(
       fc.array(newRecord, { minLength: 1, maxLength: 20 }),
@@ -75,7 +75,7 @@ describe("splitting", () => {
   const run = Buffer.concat([one("a"), one("bc", { baseOffset: 1 }), one("def", { baseOffset: 2 })]);
   const ends = [0, one("a").length, one("a").length + one("bc").length, run.length];
 
-  test("gives the whole batches before any cut, and says where it stopped and why", () => {
+  test("returns the complete batches before any truncation point, and where and why it stopped", () => {
     for (let bytes = 0; bytes <= run.length; bytes++) {
       const whole = ends.filter((end) => end > 0 && end <= bytes);
       const { spans, end } = splitBatches(run.subarray(0, bytes));
@@ -83,7 +83,7 @@ describe("splitting", () => {
       expect(end).toEqual({ at: whole.at(-1) ?? 0, reason: ends.includes(bytes) ? "end" : "incomplete" });
     }
   });
-  test("stops at damage, even when the damaged batch is not all there", () => {
+  test("stops at a corrupt batch, even an incomplete one", () => {
     for (const [at, byte, reason] of [
       [8, 0xff, "bad-length"],
       [11, 48, "bad-length"],
@@ -96,10 +96,10 @@ describe("splitting", () => {
         expect(splitBatches(cut)).toEqual({ spans: [{ position: 0, bytes: ends[1] }], end: { at: ends[1], reason } });
     }
   });
-  test("single fields are those of the header", () => {
+  test("single-field accessors agree with the parsed header", () => {
     const at = ends[2] ?? 0;
     const header = readBatchHeader(run, at);
-    const bytes = new Uint8Array(run); // and of memory that is no Buffer
+    const bytes = new Uint8Array(run); // the accessors must also work on a plain Uint8Array
     expect([baseOffsetAt(bytes, at), sizeAt(bytes, at), lastOffsetAt(bytes, at), magicAt(bytes, at)]).toEqual([
       header.baseOffset,
       header.bytes,
@@ -110,7 +110,7 @@ describe("splitting", () => {
 });
 
 describe("stamping", () => {
-  test("base offset and leader epoch leave the checksum as it is", () => {
+  test("setting the base offset and leader epoch leaves the checksum unchanged", () => {
     const two = Buffer.concat([one("a"), one("b")]);
     const at = one("a").length;
     const before = readBatchHeader(two, at);
@@ -122,7 +122,7 @@ describe("stamping", () => {
     expect(toHex(two.subarray(0, at))).toBe(toHex(one("a")));
     expect(() => stampBase(two, at, { offset: -1, epoch: 0 })).toThrow();
   });
-  test("attributes and time renew the checksum; more than one batch is a bug", () => {
+  test("setting attributes and timestamp updates the checksum, and passing several batches is a bug", () => {
     const batch = Buffer.from(one("a"));
     stampAttributes(batch, { attributes: 8, maxTimestamp: 77 });
     expect(readRecords(batch)[0]?.timestamp).toBe(77);
@@ -135,7 +135,7 @@ describe("stamping", () => {
 });
 
 describe("the cursor", () => {
-  /** Bodies without their lengths; a length may be given instead. */
+  /** Takes record bodies without length prefixes. An explicit length may be given instead. */
   const section = (...bodies: readonly string[]) =>
     Buffer.concat(bodies.map((hex) => Buffer.concat([Buffer.of(hex.length), Buffer.from(hex, "hex")])));
   const walk = (bytes: Uint8Array, count: number) => {
@@ -145,7 +145,7 @@ describe("the cursor", () => {
     return records;
   };
 
-  test("takes what is well formed", () => {
+  test("accepts well-formed records", () => {
     expect(walk(section("0000000261026200"), 1)).toBe(1);
     expect(walk(section("0000000101" + "00", "0000020101" + "00"), 2)).toBe(2);
     expect(walk(section("0000000101" + "04" + "0001" + "02610262"), 1)).toBe(1); // headers ""=null and a=b
@@ -171,23 +171,23 @@ describe("the cursor", () => {
     ["more records than counted", section("000000010100", "000002010100"), 1],
     ["a count below 0", section("000000010100"), -1],
     ["nothing where one is counted", new Uint8Array(0), 1],
-  ])("refuses %s", (_, bytes, count) => expect(() => walk(bytes, count)).toThrow(RecordFault));
+  ])("rejects %s", (_, bytes, count) => expect(() => walk(bytes, count)).toThrow(RecordFault));
 
-  test("says which record is wrong", () => {
+  test("reports which record is invalid", () => {
     expect(() => walk(section("000000010100", "000002010300"), 2)).toThrow(
       expect.objectContaining({ index: 1, code: "corrupt-record" }),
     );
   });
-  test("a section cut anywhere is refused", () => {
+  test("a records section truncated at any point is rejected", () => {
     const whole = section("0000000261026200", "0000020101" + "04" + "0001" + "02610262");
     for (let bytes = 0; bytes < whole.length; bytes++)
       expect(() => walk(whole.subarray(0, bytes), 2)).toThrow(RecordFault);
   });
-  test("records are made one at a time: damage behind those asked for stays unseen", () => {
+  test("records are decoded lazily, so corruption is detected only when its record is read", () => {
     const batch = Buffer.from(
       buildBatch([0, 1, 2].map((timestamp) => ({ key: null, value: Buffer.from("v"), timestamp }))),
     );
-    batch[batch.length - 1] = 99; // the last header count
+    batch[batch.length - 1] = 99; // corrupts the last record's header count
     const records = eachRecord(batch);
     expect([records.next().value?.offset, records.next().value?.offset]).toEqual([0, 1]);
     expect(() => records.next()).toThrow(RecordFault);
@@ -199,7 +199,7 @@ describe("the builder", () => {
     expect(() => buildBatch([])).toThrow(/lastOffsetDelta/);
     expect(readRecords(buildBatch([], { lastOffsetDelta: 4, codec: "gzip" }))).toEqual([]);
   });
-  test("no record lies beyond the last offset, and timestamps are whole numbers", () => {
+  test("no record may exceed the last offset, and timestamps must be integers", () => {
     expect(() =>
       buildBatch([{ key: null, value: null, timestamp: 0, offsetDelta: 5 }], { lastOffsetDelta: 4 }),
     ).toThrow(/last offset/);

@@ -1,4 +1,7 @@
-/** Codecs: what goes in comes out, fallbacks agree with native packages on good and on damaged bytes, and no input makes more than it may. */
+/**
+ * Codecs round-trip, fallbacks agree with native packages on valid and corrupt input, and no input expands beyond the
+ * size limit.
+ */
 import * as zlib from "node:zlib";
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -62,7 +65,7 @@ beforeAll(async () => {
   await wasmZstd().init();
 });
 
-/** Bytes that compress somewhat: runs, repeats from near and far, and noise. */
+/** Partly compressible bytes: runs, near and distant repeats, and noise. */
 const payload = fc
   .array(
     fc.oneof(
@@ -80,7 +83,7 @@ const payload = fc
 
 const large = Buffer.from(
   Array.from({ length: 20_000 }, (_, i) => `{"id":${i},"user":"u${(i * 7919) % 1000}"}`).join("\n"),
-); // several blocks of each codec
+); // spans several blocks in every codec
 
 /** The outcome as one value: the bytes in hex, or the error's code. */
 function outcome(run: () => Uint8Array): string {
@@ -92,7 +95,7 @@ function outcome(run: () => Uint8Array): string {
   }
 }
 
-test.each(CODECS)("%s gives back what it was given", (codec) => {
+test.each(CODECS)("%s round-trips", (codec) => {
   fc.assert(
     fc.property(
       payload,
@@ -105,7 +108,7 @@ test.each(CODECS)("%s gives back what it was given", (codec) => {
 
 describe.each(Object.entries(ways))("the implementations of %s", (codec, made) => {
   const all = Object.entries(made);
-  test("read each other", () => {
+  test("decode each other's output", () => {
     expect(all.length).toBeGreaterThan(0);
     fc.assert(
       fc.property(payload, (bytes) => {
@@ -118,7 +121,7 @@ describe.each(Object.entries(ways))("the implementations of %s", (codec, made) =
       for (const [, to] of all) expect(Buffer.compare(to.decompress(from.compress(large), MAX), large)).toBe(0);
   });
 
-  test("agree about damaged and cut streams, and about the cap", () => {
+  test("agree on corrupt and truncated streams, and on the size limit", () => {
     fc.assert(
       fc.property(
         payload,
@@ -138,22 +141,23 @@ describe.each(Object.entries(ways))("the implementations of %s", (codec, made) =
             );
         },
       ),
-      // Builds of libzstd from different years may one day differ about damage that a batch's checksum keeps from them: the same draws each time.
+      // A fixed seed, because libzstd versions may treat corrupt input differently. In production the batch checksum
+      // rejects such input first.
       { numRuns: 150, ...(codec === "zstd" ? { seed: 1 } : {}) },
     );
   });
 });
 
-describe("the cap", () => {
+describe("the size limit", () => {
   const zeros = Buffer.alloc(8 * 1024 * 1024);
-  test.each(PACKED)("%s: exactly the cap is given, one byte less is too large", (codec) => {
+  test.each(PACKED)("%s: output of exactly the limit is accepted, and a limit one byte lower rejects it", (codec) => {
     const bomb = compress(codec, zeros);
     expect(decompress(codec, bomb, { maxBytes: zeros.length })).toHaveLength(zeros.length);
     expect(outcome(() => decompress(codec, bomb, { maxBytes: zeros.length - 1 }))).toBe("too-large");
     expect(outcome(() => decompress(codec, bomb, { maxBytes: 1 }))).toBe("too-large");
   });
 
-  test("snappy: the length that a block claims is judged before it is decoded", () => {
+  test("snappy: a block's declared length is checked before decoding", () => {
     const claims4GiB = Buffer.from("ffffffff0f00", "hex");
     expect(outcome(() => snappyDecompress(claims4GiB, MAX))).toBe("too-large");
     expect(outcome(() => snappyDecompress(claims4GiB, 2 ** 33))).toBe("corrupt");
@@ -166,7 +170,7 @@ describe("the cap", () => {
     return Buffer.concat([Buffer.from("28b52ffd", "hex"), Buffer.from([descriptor, 0x50, ...size]), blocks]);
   };
 
-  test("zstd: a frame that tells no size is stopped, one that lies is corrupt, one that claims too much is refused", () => {
+  test("zstd: an oversized frame is rejected with or without a declared size, and a false size is corrupt", () => {
     for (const [, one] of Object.entries(ways["zstd"] ?? {})) {
       expect(outcome(() => one.decompress(rle(0x00, []), MAX))).toBe("too-large");
       expect(outcome(() => one.decompress(rle(0x80, [5, 0, 0, 0]), MAX))).toBe("corrupt");
@@ -175,7 +179,7 @@ describe("the cap", () => {
     }
   });
 
-  test("zstd: what is too large is known before a decoder sees it", () => {
+  test("zstd: an oversized frame is detected before it reaches a decoder", () => {
     const stub = (stops: boolean): Zstd => ({
       stops,
       compress: (b) => b,
@@ -187,7 +191,7 @@ describe("the cap", () => {
       expect(outcome(() => zstdDecompress(whole, 999_999, stub(stops)))).toBe("too-large");
   });
 
-  /** A frame that tells its size and holds it, in blocks of one repeated byte. */
+  /** A frame with a correct declared size, made of blocks of one repeated byte. */
   const frameOf = (descriptor: number, bytes: number) => {
     const blocks: Buffer[] = [];
     for (let left = bytes; left > 0; left -= 131_072) {
@@ -200,7 +204,7 @@ describe("the cap", () => {
     return Buffer.concat([Buffer.from("28b52ffd", "hex"), Buffer.from([descriptor, 0x50]), size, ...blocks]);
   };
 
-  test("gzip: members one after the other are one stream, and count together", () => {
+  test("gzip: concatenated members form one stream and share the limit", () => {
     const two = Buffer.concat([zlib.gzipSync("one "), zlib.gzipSync("two")]);
     expect(outcome(() => decompress("gzip", two, { maxBytes: 7 }))).toBe(Buffer.from("one two").toString("hex"));
     expect(outcome(() => decompress("gzip", two, { maxBytes: 6 }))).toBe("too-large");
@@ -235,20 +239,21 @@ describe("frames", () => {
       Buffer.from(after, "hex"),
     ]);
   };
-  const HELLO = "0500008068656c6c6f"; // stored as it is
+  const HELLO = "0500008068656c6c6f"; // an uncompressed block
   const sum = (hex: string) => {
     const le = Buffer.alloc(4);
     le.writeUInt32LE(xxh32(Buffer.from(hex, "hex")));
     return le.toString("hex");
   };
 
-  test("lz4: independent blocks with and without checksums; dependent ones are refused", () => {
+  test("lz4: independent blocks are read with or without checksums, and dependent blocks are rejected", () => {
     const hello = Buffer.from("hello").toString("hex");
     expect(outcome(() => lz4Decompress(frame(0x60, HELLO, "00000000"), MAX))).toBe(hello);
     expect(outcome(() => lz4Decompress(frame(0x40, HELLO, "00000000"), MAX))).toBe("corrupt");
     expect(outcome(() => lz4Decompress(frame(0x70, HELLO + sum(hello), "00000000"), MAX))).toBe(hello);
     expect(outcome(() => lz4Decompress(frame(0x70, HELLO + "00000000", "00000000"), MAX))).toBe("corrupt");
-    expect(outcome(() => lz4Decompress(frame(0x64, HELLO, "0000000099999999"), MAX))).toBe(hello); // content checksum: there, and not looked at
+    // the content checksum is present but not verified
+    expect(outcome(() => lz4Decompress(frame(0x64, HELLO, "0000000099999999"), MAX))).toBe(hello);
     expect(outcome(() => lz4Decompress(frame(0x60, HELLO), MAX))).toBe("corrupt"); // no end mark
     expect(outcome(() => lz4Decompress(new Uint8Array(0), MAX))).toBe("corrupt");
     const header = frame(0x60, HELLO, "00000000");
@@ -256,7 +261,7 @@ describe("frames", () => {
     expect(outcome(() => lz4Decompress(header, MAX))).toBe("corrupt");
   });
 
-  test("lz4: a block that gives more than its frame's block size is corrupt", () => {
+  test("lz4: a block that expands beyond its frame's block size is corrupt", () => {
     for (const blocks of Object.values(ways["lz4"] ?? {})) {
       const bomb = Buffer.from(blocks.compress(Buffer.alloc(65_536)));
       const longer = Buffer.concat([

@@ -1,4 +1,4 @@
-/** What compressed batches may cost the event loop and the node's memory. */
+/** Limits on the event loop time and memory that compressed batches may consume. */
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { commonJobs } from "../../../src/node/shared-worker-thread-jobs.js";
@@ -88,19 +88,23 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
     expect(world.counts.jobs).toBe(4);
   });
 
-  test.each([0, 100, 200_000, 6 * MIB])("%i lent bytes are right, and are reused or freed afterwards", (bytes) => {
-    const plain = Buffer.alloc(bytes, "a text of 19 bytes.");
-    const packed = compress(codec, plain);
-    const lend = () =>
-      withDecompressed(codec, packed, 64 * MIB, (lent) => {
-        expect(plain.equals(lent)).toBe(true);
-        return lent.buffer;
-      });
-    const [first, second] = [lend(), lend()];
-    if (bytes > 0 && "transfer" in ArrayBuffer.prototype) expect(first === second || first.byteLength === 0).toBe(true);
-  });
+  test.each([0, 100, 200_000, 6 * MIB])(
+    "a borrowed buffer of %i bytes has the right content, and is reused or freed afterwards",
+    (bytes) => {
+      const plain = Buffer.alloc(bytes, "a text of 19 bytes.");
+      const packed = compress(codec, plain);
+      const lend = () =>
+        withDecompressed(codec, packed, 64 * MIB, (lent) => {
+          expect(plain.equals(lent)).toBe(true);
+          return lent.buffer;
+        });
+      const [first, second] = [lend(), lend()];
+      if (bytes > 0 && "transfer" in ArrayBuffer.prototype)
+        expect(first === second || first.byteLength === 0).toBe(true);
+    },
+  );
 
-  test("lending gives the result of decompress, also for joined, corrupt and oversized streams", () => {
+  test("withDecompressed matches decompress, even for concatenated, corrupt and oversized streams", () => {
     const outcome = (read: () => Uint8Array) => {
       try {
         return Buffer.from(read()).toString("base64");
@@ -174,7 +178,7 @@ test("a full queue of the worker threads is a retriable error", async () => {
   expect(await validateCopied(world, batch, MIB)).toMatchObject({ error: "REQUEST_TIMED_OUT" });
 });
 
-test("re-encoding grows a request by a sixteenth of the node's memory, and one batch", async () => {
+test("re-encoding may grow a request by at most a sixteenth of the node's memory plus one batch", async () => {
   const [validate, batch] = [requestValidator(countingWorld(16 * MIB)), zeros("zstd", 400_000)];
   const results = await Promise.all([1, 2, 3, 4].map(async () => validate(batch, { ...RULES, compression: "none" })));
   expect(results.map((result) => result.ok || result.error)).toEqual([true, true, true, "REQUEST_TIMED_OUT"]);

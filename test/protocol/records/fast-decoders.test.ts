@@ -97,7 +97,7 @@ describe.each([
     general: (bytes: Uint8Array, max: number) => zstdDecompress(bytes, max),
   },
 ])("$codec", ({ codec, encode, fast, general }) => {
-  test("any stream has the same bytes or the same error, whatever was decoded before", () => {
+  test("any stream yields the same bytes or error as the general decoder, regardless of earlier input", () => {
     const below = seeded(12_345);
     const fromJava = goldenBatches(`v2-${codec}`)
       .filter(({ batches }) => batches[0]?.compression === codec && batches[0].magic === 2)

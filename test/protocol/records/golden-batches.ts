@@ -1,4 +1,4 @@
-/** Batches as the golden files list them, and the way from there to what our builder takes. */
+/** The golden files' description of batches, and its conversion to input for the batch builder. */
 import { CODECS, type BatchHeader } from "../../../src/protocol/records/batch.js";
 import { buildBatch, type NewRecord } from "../../../src/protocol/records/build-batch.js";
 import type { RecordView } from "../../../src/protocol/records/record-reader.js";
@@ -48,7 +48,7 @@ export interface GoldenLine {
 
 export const goldenBatches = (file: string): readonly GoldenLine[] => goldenLines<GoldenLine>(`records/${file}.ndjson`);
 
-/** The header that the file lists, in our words. */
+/** Converts the header that the file lists to a BatchHeader. */
 export function expectedHeader(batch: GoldenBatch): BatchHeader {
   return {
     baseOffset: Number(batch.baseOffset),
@@ -97,7 +97,7 @@ export function listed(batch: GoldenBatch): unknown[] {
   }));
 }
 
-/** Made from what the file lists, not from bytes that we decoded. */
+/** Builds a batch from the file's description, independently of our decoder. */
 export function build(
   batch: GoldenBatch,
   times: readonly number[] = batch.records.map((record) => Number(record.timestamp)),

@@ -1,4 +1,4 @@
-/** Batches that Kafka made: we read what it wrote, and write the same bytes where nothing is compressed. */
+/** Batches written by Kafka must decode correctly, and uncompressed batches must be rebuilt byte for byte. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { toHex } from "../../../src/platform/base/bytes.js";
 import type { Input } from "../../../src/protocol/wire/message.js";
@@ -42,7 +42,7 @@ test.each(
   ),
 )("%s is built byte for byte", (_, line) => {
   const made = line.batches.map((batch) => {
-    // Under append time the records' own timestamps are hidden behind it: they are the base timestamp's, as the golden builder set them.
+    // LogAppendTime hides the records' own timestamps. The golden builder set them from the base timestamp.
     if (batch.timestampType !== "LogAppendTime" && batch.recordCount > 0) return build(batch);
     if (batch.recordCount > 0) return buildHidden(line.hex, batch);
     const empty = build(batch);
@@ -66,7 +66,7 @@ describe("control records", () => {
     .flatMap((line) => line.batches.map((batch, i) => ({ name: line.name, hex: line.hex, batch, i })))
     .filter(({ batch }) => batch.control);
 
-  test.each(lines.map((line) => [line.name, line] as const))("%s says what is listed", (_, { hex, batch, i }) => {
+  test.each(lines.map((line) => [line.name, line] as const))("%s decodes as listed", (_, { hex, batch, i }) => {
     const bytes = fromHex(hex);
     const span = splitBatches(bytes).spans[i];
     const record = readRecords(bytes.subarray(span?.position ?? 0))[0];
@@ -97,7 +97,8 @@ describe("control records", () => {
   test("leader-change is built byte for byte", () => {
     const line = goldenBatches("v2-control").find((one) => one.name === "leader-change");
     const batch = line?.batches[0];
-    const value = batch?.records[0]?.controlRecord?.value as Input<typeof LeaderChangeMessage> | undefined; // as the file has it
+    // the golden file's value has this shape
+    const value = batch?.records[0]?.controlRecord?.value as Input<typeof LeaderChangeMessage> | undefined;
     if (batch === undefined || value === undefined) throw new Error("leader-change is not in the golden files");
     const options = {
       timestamp: Number(batch.maxTimestamp),
@@ -107,7 +108,7 @@ describe("control records", () => {
     expect(toHex(controlBatch("leader-change", LeaderChangeMessage.toBytes(value, 0), options))).toBe(line?.hex);
   });
 
-  test("a type that came after us is unknown, and so is a key cut short", () => {
+  test("a future control record type and a truncated key are both read as unknown", () => {
     expect(readControlRecord({ key: Uint8Array.of(0, 0, 0, 99), value: null })).toEqual({
       type: "unknown",
       coordinatorEpoch: null,
@@ -129,7 +130,7 @@ interface CorruptLine {
 }
 
 test.each(goldenLines<CorruptLine>("records/corrupt.ndjson").map((line) => [line.name, line] as const))(
-  "corrupt, %s: noticed where Kafka notices it",
+  "corrupt, %s: detected at the same stage as in Kafka",
   (_, line) => {
     const bytes = fromHex(line.hex);
     const { spans, end } = splitBatches(bytes);

@@ -1,4 +1,4 @@
-/** What a leader accepts as copied batches. */
+/** Which mirrored batches a leader accepts. */
 import { expect, test } from "vitest";
 import { pieceOf, skip } from "../../../src/tools/copy/convert-fetched-batches.js";
 import { buildBatch, type BatchOptions } from "../../../src/protocol/records/build-batch.js";
@@ -10,7 +10,7 @@ const batch = (options: BatchOptions, deltas = [0]) => buildBatch(deltas.map(rec
 const marker = (commit: boolean) => buildMarker({ producerId: -1n, producerEpoch: -1, commit, coordinatorEpoch: 0 }, 1);
 const producer = { id: 7n, epoch: 0, sequence: 0 };
 
-test("what the copier makes of a compacted log is accepted", () => {
+test("batches mirrored from a compacted log are accepted", () => {
   const fetched = [batch({ baseOffset: 3, producer, lastOffsetDelta: 9 }, [2, 5]), batch({ baseOffset: 2 ** 33 })];
   const piece = pieceOf(Buffer.concat(fetched), [], { from: 0, origin: 1 })!;
   expect(piece).toMatchObject({ end: 2 ** 33 + 1, records: 3 });
@@ -29,7 +29,7 @@ test.each([
   ["max.message.bytes allows 100", batch({}, [0, 1, 2, 3, 4])],
   ["not complete batches", batch({}).subarray(0, 62)],
   ["not complete batches", new Uint8Array(0)],
-])("refused: %s", (why, bytes) => expect(checkCopied(bytes, 100)?.message).toContain(why));
+])("rejected: %s", (why, bytes) => expect(checkCopied(bytes, 100)?.message).toContain(why));
 
 test("the copier stops at a message of an old format, and at a corrupt batch", () => {
   const at = { from: 0, origin: 1 };

@@ -1,4 +1,7 @@
-/** The leader's check: Kafka's own answers to odd batches, each rule below, at and above its limit, and what accepted batches become. */
+/**
+ * The leader's batch validation: Kafka's responses to unusual batches, each limit at and around its value, and how
+ * accepted batches are stored.
+ */
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { toHex } from "../../../src/platform/base/bytes.js";
@@ -88,7 +91,7 @@ const changed = (batch: Uint8Array, at: number, bytes: readonly number[], checks
   return copy;
 };
 
-describe("a real broker's answers", () => {
+describe("a real broker's responses", () => {
   interface HostileLine {
     readonly group: string;
     readonly name: string;
@@ -103,7 +106,7 @@ describe("a real broker's answers", () => {
       }[];
     };
   }
-  // Answered before or after the batch itself is looked at: topics, acks, transactions, and the state of producers.
+  // Cases that are decided outside batch validation: topics, acks, transactions and producer state.
   const ELSEWHERE =
     /^(acks|unknown|illegal|partition|zero-topic|to-|transactional-unknown|idempotent-(gap|old|new-epoch-seq)|records-null|no-topics)/;
   const cases = goldenLines<HostileLine>("hostile.ndjson").flatMap((line) => {
@@ -112,7 +115,7 @@ describe("a real broker's answers", () => {
     return code === undefined ? [] : [[line.name, errorName(code), line.hex] as const];
   });
 
-  test("are there", () => expect(cases.length).toBeGreaterThan(40));
+  test("are present in the fixture", () => expect(cases.length).toBeGreaterThan(40));
   test.each(cases)("%s: %s", (_, wanted, hex) => {
     const frame = fromHex(hex).subarray(4);
     const head = decodeRequestHeader(frame);
@@ -138,17 +141,19 @@ describe("a real broker's answers", () => {
 
 test.each(
   ["legacy-v0", "legacy-v1"].flatMap((file) => goldenBatches(file).map((line) => [line.name, line.hex] as const)),
-)("%s is refused: formats 0 and 1 are gone", (_, hex) => expect(error(fromHex(hex))).toBe("INVALID_RECORD"));
+)("%s is rejected because message formats 0 and 1 are unsupported", (_, hex) =>
+  expect(error(fromHex(hex))).toBe("INVALID_RECORD"),
+);
 
-describe("what came", () => {
-  test("nothing, or less than a header: INVALID_RECORD", () => {
+describe("batch framing", () => {
+  test("empty input or an incomplete header is INVALID_RECORD", () => {
     for (const bytes of [0, 1, 11, 12, 16, 17, 60]) expect(error(three().subarray(0, bytes))).toBe("INVALID_RECORD");
   });
-  test("a batch cut anywhere is INVALID_RECORD", () => {
+  test("a batch truncated at any point is INVALID_RECORD", () => {
     const batch = three();
     for (let bytes = 0; bytes < batch.length; bytes++) expect(error(batch.subarray(0, bytes))).toBe("INVALID_RECORD");
   });
-  test("garbage after the batch is neither refused nor stored, as long as it is no batch", () => {
+  test("trailing bytes that do not form a batch are accepted but not stored", () => {
     const batch = three();
     for (let extra = 1; extra < 17; extra++)
       expect(accepted(validateProduce(Buffer.concat([batch, batch.subarray(0, extra)]), RULES)).batch).toHaveLength(
@@ -171,19 +176,19 @@ describe("what came", () => {
     batch.writeInt32BE(length, 8);
     expect(error(batch.subarray(0, Math.max(61, Math.min(batch.length, 12 + length))))).toBe(wanted);
   });
-  test("any flipped bit behind the checksum is CORRUPT_MESSAGE", () => {
+  test("any flipped bit in the checksum or after it is CORRUPT_MESSAGE", () => {
     const batch = three();
     fc.assert(
       fc.property(fc.integer({ min: 17 * 8, max: batch.length * 8 - 1 }), (bit) => {
         const copy = Buffer.from(batch);
         copy[bit >> 3] = (copy[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-        // The transactional bit and zstd are asked about first, as Kafka does it.
+        // The transactional bit and zstd are checked before the checksum, as in Kafka.
         return error(copy, { transactional: true }) === "CORRUPT_MESSAGE";
       }),
       { numRuns: 300 },
     );
   });
-  test("no bytes make it throw, and what it accepts is whole", () => {
+  test("no input makes validation throw, and every accepted batch is well formed", () => {
     const seeds = CODECS.map((codec) => three({ codec, producer: PRODUCER }));
     fc.assert(
       fc.property(
@@ -283,7 +288,7 @@ describe("the header", () => {
 });
 
 describe("records", () => {
-  test("a compacted topic takes no null key, and says which", () => {
+  test("a compacted topic rejects null keys and identifies the records", () => {
     const batch = buildBatch([
       record(0),
       record(1, { key: null }),
@@ -310,14 +315,14 @@ describe("records", () => {
       "INVALID_TIMESTAMP",
     ]);
   });
-  test("one wrong timestamp gives the whole batch its code, even after a null key", () => {
+  test("one invalid timestamp determines the batch's error code, even after a null key", () => {
     const batch = buildBatch([record(0, { key: null }), record(1, { timestamp: NOW + 2 * HOUR_MS })]);
     expect(validateProduce(batch, rules({ compacted: true }))).toMatchObject({
       error: "INVALID_TIMESTAMP",
       recordErrors: [{ index: 0 }, { index: 1 }],
     });
   });
-  test("timestamps that no number holds exactly are refused", () => {
+  test("timestamps that a double cannot represent exactly are rejected", () => {
     for (const base of [2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n, -(2n ** 53n) - 1n]) {
       const batch = Buffer.from(three());
       batch.writeBigInt64BE(base, 27);
@@ -334,7 +339,7 @@ describe("records", () => {
   });
 });
 
-describe("what an accepted batch becomes", () => {
+describe("an accepted batch", () => {
   test.each(CODECS)("%s: the same bytes, in the caller's memory", (codec) => {
     const sent = Buffer.from(three({ codec, producer: PRODUCER }));
     const before = toHex(sent);
@@ -342,14 +347,14 @@ describe("what an accepted batch becomes", () => {
     expect(toHex(batch)).toBe(before);
     expect(batch.buffer).toBe(sent.buffer);
   });
-  test("a wrong largest timestamp is set right, with a new checksum", () => {
+  test("a wrong maximum timestamp is corrected, and the checksum is updated", () => {
     for (const codec of CODECS) {
       const sent = Buffer.from(three({ codec }));
       stampAttributes(sent, { attributes: CODECS.indexOf(codec), maxTimestamp: NOW + 99_999 });
       expect(accepted(validateProduce(sent, RULES)).header.maxTimestamp).toBe(NOW + 2);
     }
   });
-  test("append time: bit 3, the broker's clock, and the records' own deltas stay", () => {
+  test("LogAppendTime sets bit 3 and the broker's time, and keeps the records' timestamp deltas", () => {
     for (const codec of CODECS) {
       const { batch, header } = accepted(
         validateProduce(Buffer.from(three({ codec })), rules({ logAppendTime: true, nowMs: NOW + 5000 })),
@@ -358,7 +363,7 @@ describe("what an accepted batch becomes", () => {
       expect(readRecords(batch).map((one) => one.timestamp)).toEqual([NOW + 5000, NOW + 5000, NOW + 5000]);
     }
   });
-  test("a client's append time is refused on a topic that sets it, and where it is no time; else its bit is taken away", () => {
+  test("a client's LogAppendTime bit is cleared, or rejected with a bad time or on a LogAppendTime topic", () => {
     expect(error(three({ logAppendTime: NOW }), { logAppendTime: true })).toBe("INVALID_TIMESTAMP");
     expect(error(three({ logAppendTime: -1 }))).toBe("INVALID_TIMESTAMP");
     expect(error(three({ logAppendTime: NOW + 2 * HOUR_MS }))).toBe("INVALID_TIMESTAMP");
@@ -367,7 +372,7 @@ describe("what an accepted batch becomes", () => {
       maxTimestamp: NOW + 2,
     });
   });
-  test("bits that are not the client's are cleared", () => {
+  test("attribute bits that a client may not set are cleared", () => {
     const sent = Buffer.from(three());
     stampAttributes(sent, { attributes: 0x7f40, maxTimestamp: NOW + 2 });
     expect(accepted(validateProduce(sent, RULES)).header).toMatchObject({ attributes: 0, deleteHorizon: false });
@@ -397,10 +402,12 @@ describe("what an accepted batch becomes", () => {
       });
     },
   );
-  test("offsets within a batch that are not 0, 1, 2 are counted anew, and nothing else of a record changes", () => {
-    // attributes | timestamp delta | offset delta | key | value | headers: attributes that mean nothing and a header key that is no UTF-8 must survive.
+  test("non-consecutive offsets in a batch are renumbered, and the records are otherwise unchanged", () => {
+    // Fields: attributes | timestamp delta | offset delta | key | value | headers. Unused attributes and a header key
+    // that is not UTF-8 must be preserved.
     const section = (bodies: readonly string[]) =>
-      Buffer.concat(bodies.map((hex) => Buffer.concat([Buffer.of(hex.length), fromHex(hex)]))); // half the digits, twice for zigzag
+      // the byte length is half the hex length, and zigzag encoding doubles it
+      Buffer.concat(bodies.map((hex) => Buffer.concat([Buffer.of(hex.length), fromHex(hex)])));
     const plain = section(
       ["ff 00 0a 026b 0276 02 06fffefd 01", "01 0c 0e 01 01 00"].map((hex) => hex.replaceAll(" ", "")),
     );
@@ -443,7 +450,7 @@ describe("in another thread", () => {
       { codec },
     );
 
-  test("a verdict survives the way there and back", () => {
+  test("a validation result survives the transfer between threads", () => {
     for (const [bytes, more] of [
       [three(), {}],
       [three(), { logAppendTime: true }],
@@ -461,7 +468,7 @@ describe("in another thread", () => {
   });
 
   test.each(["gzip", "snappy", "lz4", "zstd"] as const)(
-    "large %s batches go there and end as they would here",
+    "large %s batches are offloaded and get the same result as on the calling thread",
     async (codec) => {
       for (const more of [
         {},
@@ -481,7 +488,7 @@ describe("in another thread", () => {
     },
   );
 
-  test("plain ones and small ones stay", async () => {
+  test("uncompressed and small batches are not offloaded", async () => {
     const seen: string[] = [];
     for (const batch of [big("none"), three({ codec: "gzip" })])
       accepted(await validateBatch(world(seen), Buffer.from(batch), RULES));

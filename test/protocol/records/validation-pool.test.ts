@@ -111,7 +111,7 @@ test("a full pool leaves batches to the caller", async () => {
   expect(await turn(1, batchOf("lz4", GROUP_MAX_BYTES))).toEqual([]);
 });
 
-test.each([false, true])("each batch has the verdict that it has without a pool (threads fail: %s)", async (fails) => {
+test.each([false, true])("each batch gets the same result as without a pool (threads fail: %s)", async (fails) => {
   const { state, world, pool, offer } = await warm(2);
   state.fails = fails;
   const batches = (["zstd", "lz4", "snappy", "gzip"] as const).map((codec) => batchOf(codec, 3000));

@@ -177,7 +177,10 @@ const nanosOf = ({ seconds, nanos }: { seconds: string; nanos: number }) => BigI
 const valueOf = ({ value }: { value: number | string }) => BigInt(value);
 const same = (value: unknown) => value;
 
-/** A type that is written as its fields. @param flaws each replaces fields so that the value is invalid */
+/**
+ * A sample of a type that is written as an object of fields.
+ * @param flaws field overrides, each of which makes the value invalid
+ */
 function fields(meant: object, others: readonly unknown[], flaws: readonly object[]): Sample {
   return {
     meant,

@@ -7,7 +7,7 @@ test("numbers keep their digits, and keys their order", () => {
   expect(printJson(parseJson(text))).toBe(text);
 });
 
-test("a repeated key keeps its first place and its last value", () => {
+test("a repeated key keeps its first position and its last value", () => {
   expect(printJson(parseJson('{"a":1,"b":2,"a":3}'))).toBe('{"a":3,"b":2}');
 });
 
@@ -15,7 +15,7 @@ test("keys are sorted at every level", () => {
   expect(printJson(sortJsonKeys(parseJson('{"b":[{"2":0,"10":0}],"B":1}')))).toBe('{"B":1,"b":[{"10":0,"2":0}]}');
 });
 
-test("comments are white space only where that is asked for", () => {
+test("comments are treated as whitespace only if enabled", () => {
   const text = '/* a */ ["//", // b\n 1]';
   expect(printJson(parseJson(text, { comments: true }))).toBe('["//",1]');
   expect(() => parseJson(text)).toThrow('line 1, column 1: expected a value, found "/"');
@@ -29,17 +29,17 @@ test.each([
   ['"a\nb"', 'line 1, column 3: expected the closing quote, found "\\n"'],
   ['"\\x"', "line 1, column 2: unknown escape in a string"],
   ["{} x", 'line 1, column 4: expected the end of the text, found "x"'],
-])("%j is refused with its place", (text, message) => {
+])("%j is rejected with the error position", (text, message) => {
   expect(() => parseJson(text)).toThrow(message);
 });
 
-test("nesting is taken up to the limit", () => {
+test("nesting is accepted up to the limit", () => {
   const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
   expect(printJson(parseJson(nested(200)))).toBe(nested(200));
   expect(() => parseJson(nested(201))).toThrow("column 201: nested deeper than 200 levels");
 });
 
-test("a text, whole or with a character cut out, is read and printed as by JSON itself", () => {
+test("parsing and printing match the built-in JSON, even with a character removed", () => {
   const attempt = (read: () => unknown) => {
     try {
       return read();

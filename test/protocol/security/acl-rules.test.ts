@@ -1,4 +1,4 @@
-/** Kafka's rules of access: the set that answers quickly says what a look at every single rule says. */
+/** Kafka's ACL semantics: the indexed rule set must agree with a linear scan of all rules. */
 import { describe, expect, test } from "vitest";
 import {
   type Acl,
@@ -39,7 +39,7 @@ const IMPLIED: { readonly [operation: string]: readonly string[] } = {
   "describe-configs": ["alter-configs"],
 };
 
-/** One rule after the other, as Kafka's documentation has it. */
+/** Evaluates each rule in turn, as Kafka's documentation describes. */
 function naive(rules: readonly Acl[], who: AclRequest, operation: Operation, name: string) {
   const ofResource = rules.filter((rule) =>
     rule.pattern === "literal" ? rule.name === name || rule.name === "*" : name.startsWith(rule.name),
@@ -56,7 +56,7 @@ function naive(rules: readonly Acl[], who: AclRequest, operation: Operation, nam
   return speaking.length > 0 && speaking.every((rule) => rule.permission === "allow") ? "allowed" : "denied";
 }
 
-/** Is there a name, made of these letters, with which they may do that? */
+/** Whether the request's principals may perform the operation on at least one of the candidate resource names. */
 function naiveAny(rules: readonly Acl[], who: AclRequest, operation: Operation): boolean {
   const names = [...NAMES, ...NAMES.map((name) => `${name}zz`), "hardcode"];
   return names.some((name) => naive(rules, who, operation, name) === "allowed");
@@ -64,51 +64,56 @@ function naiveAny(rules: readonly Acl[], who: AclRequest, operation: Operation):
 
 const keyOf = (rule: Acl) => `${resourceText(rule)} ${entryText(rule)}`;
 
-test.each(Array.from({ length: 60 }, (_, i) => i + 1))("the set of rules judges as each rule says, seed %i", (seed) => {
-  const random = SeededRandom.from(seed);
-  const draw = <T>(from: readonly T[]) => random.pick(from);
-  const kept = new Map<string, Acl>();
-  const set = new AclIndex();
-  for (let step = 0; step < 60; step++) {
-    const rule: Acl = {
-      type: "topic",
-      pattern: draw(["literal", "literal", "prefixed"]),
-      name: draw(NAMES),
-      permission: draw(["allow", "allow", "allow", "deny"]),
-      operation: draw<AclOperation>([...OPERATIONS, "all"]),
-      host: draw(["*", "*", ...HOSTS]),
-      principal: draw([...PRINCIPALS, "User:*"]),
-    };
-    if (kept.has(keyOf(rule)) || (kept.size > 12 && draw([true, false]))) kept.delete(draw([...kept.keys()]));
-    else kept.set(keyOf(rule), rule);
-    for (const name of NAMES)
-      for (const pattern of ["literal", "prefixed"] as const) {
-        const ofResource = [...kept.values()].filter((one) => one.name === name && one.pattern === pattern);
-        set.set({ type: "topic", pattern, name }, ofResource);
-      }
-    const rules = [...kept.values()];
-    expect(set.count).toBe(rules.length);
-    const principals = draw([[draw(PRINCIPALS)], [draw(PRINCIPALS), draw(PRINCIPALS)]]); // some have two names
-    const who = { principals, host: draw(HOSTS) };
-    const operation = draw(OPERATIONS);
-    for (const name of [...NAMES, "abcd", "c"])
-      expect([name, set.evaluate(who, operation, "topic", name)]).toEqual([name, naive(rules, who, operation, name)]);
-    if (operation !== "describe" && operation !== "describe-configs")
-      expect(set.allowsAny(who, operation, "topic"), "of any topic").toBe(naiveAny(rules, who, operation));
-  }
-});
+test.each(Array.from({ length: 60 }, (_, i) => i + 1))(
+  "the ACL index agrees with a linear scan of the rules, seed %i",
+  (seed) => {
+    const random = SeededRandom.from(seed);
+    const draw = <T>(from: readonly T[]) => random.pick(from);
+    const kept = new Map<string, Acl>();
+    const set = new AclIndex();
+    for (let step = 0; step < 60; step++) {
+      const rule: Acl = {
+        type: "topic",
+        pattern: draw(["literal", "literal", "prefixed"]),
+        name: draw(NAMES),
+        permission: draw(["allow", "allow", "allow", "deny"]),
+        operation: draw<AclOperation>([...OPERATIONS, "all"]),
+        host: draw(["*", "*", ...HOSTS]),
+        principal: draw([...PRINCIPALS, "User:*"]),
+      };
+      if (kept.has(keyOf(rule)) || (kept.size > 12 && draw([true, false]))) kept.delete(draw([...kept.keys()]));
+      else kept.set(keyOf(rule), rule);
+      for (const name of NAMES)
+        for (const pattern of ["literal", "prefixed"] as const) {
+          const ofResource = [...kept.values()].filter((one) => one.name === name && one.pattern === pattern);
+          set.set({ type: "topic", pattern, name }, ofResource);
+        }
+      const rules = [...kept.values()];
+      expect(set.count).toBe(rules.length);
+      // some clients have two principals
+      const principals = draw([[draw(PRINCIPALS)], [draw(PRINCIPALS), draw(PRINCIPALS)]]);
+      const who = { principals, host: draw(HOSTS) };
+      const operation = draw(OPERATIONS);
+      for (const name of [...NAMES, "abcd", "c"])
+        expect([name, set.evaluate(who, operation, "topic", name)]).toEqual([name, naive(rules, who, operation, name)]);
+      if (operation !== "describe" && operation !== "describe-configs")
+        expect(set.allowsAny(who, operation, "topic"), "of any topic").toBe(naiveAny(rules, who, operation));
+    }
+  },
+);
 
 test.each([
   ["0:0:0:0:0:0:0:1", "::1"],
   ["2001:DB8:0:0:0:0:0:a", "2001:db8::a"],
   ["::ffff:10.0.0.1", "10.0.0.1"],
-])("a rule for %s is one for whoever comes from %s", (written, host) => {
+])("a rule for host %s matches a client from %s", (written, host) => {
   const rules = new AclIndex();
   const deny: AclEntry = { permission: "deny", operation: "all", host: written, principal: "User:*" };
   rules.set({ type: "topic", pattern: "literal", name: "a" }, [ALICE, deny]);
   const mayRead = (from: string) => rules.evaluate({ principals: ["User:alice"], host: from }, "read", "topic", "a");
   expect([mayRead(host), mayRead("10.0.0.2")]).toEqual(["denied", "allowed"]);
-  expect([...rules.matching(ANY_RULE)].flatMap(({ entries }) => entries)).toEqual([ALICE, deny]); // told as it was written
+  // the host is listed as it was written
+  expect([...rules.matching(ANY_RULE)].flatMap(({ entries }) => entries)).toEqual([ALICE, deny]);
 });
 
 test("a rule is kept as text, whatever its principal, host and resource are called", () => {
@@ -140,7 +145,7 @@ describe("a filter finds", () => {
   const found = (filter: Partial<AclFilter>) =>
     rules.filter((rule) => matches({ ...ANY_RULE, ...filter }, rule)).map(({ pattern, name }) => `${pattern} ${name}`);
 
-  test("by name, and by what speaks of a name", () => {
+  test("rules by exact name, and by patterns that match a name", () => {
     expect(found({})).toHaveLength(5);
     expect(found({ name: "orders" })).toEqual(["literal orders", "prefixed orders"]);
     expect(found({ name: "orders", pattern: "literal" })).toEqual(["literal orders"]);
@@ -153,7 +158,7 @@ describe("a filter finds", () => {
     expect(found({ pattern: "prefixed" })).toHaveLength(3);
   });
 
-  test("by what else a rule says", () => {
+  test("rules by principal, operation, permission, host and resource type", () => {
     expect(found({ principal: "User:bob" })).toEqual([]);
     expect(
       found({ principal: "User:alice", operation: "read", permission: "allow", host: "*", type: "topic" }),
@@ -163,7 +168,7 @@ describe("a filter finds", () => {
   });
 });
 
-test("super users are parted by semicolons", () => {
+test("super users are separated by semicolons", () => {
   expect(readSuperUsers("User:admin; User:CN=a,O=b c ;;")).toEqual(new Set(["User:admin", "User:CN=a,O=b c"]));
   expect(readSuperUsers("")).toEqual(new Set());
   expect(readSuperUsers("User:a;admin")).toHaveProperty("wrong");

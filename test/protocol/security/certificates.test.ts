@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { Authority, pkcs12 } from "./certificates.js";
 
 describe("certificates for tests", () => {
-  test.each(["ec", "rsa"] as const)("are what an authority with a key of type %s vouches for", (key) => {
+  test.each(["ec", "rsa"] as const)("verify against a CA with a key of type %s", (key) => {
     const authority = Authority.create("Root", { key });
     const { certificate } = authority.issue({
       subject: "CN=Zoë,OU=Logs,O=Example",
@@ -21,7 +21,7 @@ describe("certificates for tests", () => {
     expect(read.keyUsage).toEqual(["1.3.6.1.5.5.7.3.2"]);
   });
 
-  test("come with the authorities between them and the root", () => {
+  test("include their intermediate CAs", () => {
     const { chain } = Authority.create("Root").below("Middle").issue();
     expect(chain.match(/BEGIN/g)).toHaveLength(2);
   });

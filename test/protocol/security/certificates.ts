@@ -1,13 +1,13 @@
-/** Authorities, certificates and key stores for tests, made when they are needed: none is stored, so none expires by itself. */
+/** CAs, certificates and key stores for tests. They are generated on demand, so no stored fixture can expire. */
 import * as crypto from "node:crypto";
 import forge from "node-forge";
 
 export interface Wanted {
-  /** As RFC 2253 writes it, `CN=alice,O=Example`; a pair each where a value has a comma of its own. */
+  /** An RFC 2253 name such as `CN=alice,O=Example`, or type and value pairs if a value contains a comma. */
   readonly subject?: string | readonly (readonly [type: string, value: string])[];
   readonly names?: readonly string[];
   readonly addresses?: readonly string[];
-  /** In hours from now; the past is below 0. */
+  /** Hours from now; negative values are in the past. */
   readonly fromHours?: number;
   readonly untilHours?: number;
   readonly purpose?: "server" | "client" | "both";
@@ -19,7 +19,7 @@ export interface Identity {
   /** PKCS#8. */
   readonly key: string;
   readonly certificate: string;
-  /** The certificate, then those of the authorities between it and the root. */
+  /** The certificate, followed by its intermediate CA certificates. */
   readonly chain: string;
 }
 
@@ -32,7 +32,7 @@ export class Authority {
     readonly subject: Attributes,
     /** PEM. */
     readonly certificate: string,
-    /** Of the authorities between this one's certificates and the root; empty for a root. */
+    /** The intermediate certificates between the certificates that this CA issues and the root; empty for a root CA. */
     private readonly between: string,
   ) {}
 
@@ -49,7 +49,7 @@ export class Authority {
     return new Authority(pair.privateKey, subject, certificate, "");
   }
 
-  /** One that this one vouches for. */
+  /** Creates an intermediate CA signed by this CA. */
   below(name: string): Authority {
     const pair = keyPair("ec");
     const subject: Attributes = [["CN", name]];
@@ -57,7 +57,7 @@ export class Authority {
     return new Authority(pair.privateKey, subject, certificate, certificate + this.between);
   }
 
-  /** For a server on loopback and a client at once, unless something else is wanted. */
+  /** By default, issues a certificate that is valid both for a loopback server and for a client. */
   issue(wanted: Wanted = {}): Identity {
     const { subject = "CN=localhost", key = "ec" } = wanted;
     const pair = keyPair(key);
@@ -67,7 +67,7 @@ export class Authority {
   }
 }
 
-/** A certificate that a trust store has to list itself. @param renewed an identity whose key is kept */
+/** A self-signed certificate, which a trust store must list directly. @param renewed an identity whose key is reused */
 export function selfSigned(wanted: Wanted = {}, renewed?: Identity): Identity {
   const { subject = "CN=localhost", key: type = "ec" } = wanted;
   const key = renewed === undefined ? keyPair(type).privateKey : crypto.createPrivateKey(renewed.key);
@@ -79,7 +79,7 @@ export function selfSigned(wanted: Wanted = {}, renewed?: Identity): Identity {
   return { key: pem(key), certificate, chain: certificate };
 }
 
-/** A PKCS#12 file. Keys have to be RSA here, and so do the keys of all certificates. */
+/** Builds a PKCS#12 file. The private key and the keys of all certificates must be RSA. */
 export function pkcs12(
   { key, chain }: { readonly key: string | null; readonly chain: string },
   password: string,
@@ -90,7 +90,7 @@ export function pkcs12(
   const file = forge.pkcs12.toPkcs12Asn1(
     key === null
       ? (null as unknown as forge.pki.rsa.PrivateKey)
-      : (forge.pki.privateKeyFromPem(key) as forge.pki.rsa.PrivateKey), // its types want a key, it does not
+      : (forge.pki.privateKeyFromPem(key) as forge.pki.rsa.PrivateKey), // forge's types require a key, but its implementation accepts null
     certificates,
     password,
     { algorithm, friendlyName: "kontiki" },
@@ -123,7 +123,7 @@ interface Statement extends Omit<Wanted, "subject" | "key"> {
   readonly authority?: boolean;
 }
 
-/** The library signs for RSA keys only, so it lays out the fields, and Node signs them. */
+/** forge signs only with RSA keys, so it encodes the fields and Node signs them. */
 function sign(what: Statement, by: { readonly subject: Attributes; readonly key: crypto.KeyObject }): string {
   const { asn1, pki } = forge;
   const certificate = pki.createCertificate();
@@ -146,7 +146,8 @@ function sign(what: Statement, by: { readonly subject: Attributes; readonly key:
     ...(ec ? [] : [asn1.create(asn1.Class.UNIVERSAL, asn1.Type.NULL, false, "")]),
   ]);
   certificate.siginfo.algorithmOid = certificate.signatureOid = "1.2.840.113549.1.1.11";
-  const { getTBSCertificate } = pki as unknown as { getTBSCertificate(of: forge.pki.Certificate): forge.asn1.Asn1 }; // not in its types
+  // missing from forge's type declarations
+  const { getTBSCertificate } = pki as unknown as { getTBSCertificate(of: forge.pki.Certificate): forge.asn1.Asn1 };
   const body = getTBSCertificate(certificate);
   const parts = body.value as forge.asn1.Asn1[];
   parts[2] = algorithm;
@@ -160,12 +161,12 @@ function sign(what: Statement, by: { readonly subject: Attributes; readonly key:
   return new crypto.X509Certificate(Buffer.from(asn1.toDer(whole).getBytes(), "binary")).toString();
 }
 
-/** The most general comes first in a certificate, and last in what people read. */
+/** The most general attribute comes first in a certificate, but last in the string form. */
 function fields(subject: Attributes): forge.pki.CertificateField[] {
   return [...subject].reverse().map(([name, value]) => ({
     ...(/^\d/.test(name) ? { type: name } : { shortName: name }),
     value,
-    valueTagClass: forge.asn1.Type.UTF8 as unknown as forge.asn1.Class, // its types confuse the two
+    valueTagClass: forge.asn1.Type.UTF8 as unknown as forge.asn1.Class, // forge's types confuse tag class and tag type
   }));
 }
 

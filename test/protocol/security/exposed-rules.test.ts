@@ -1,4 +1,4 @@
-/** Which settings leave rules of access to whoever reaches the controllers. */
+/** Which settings expose the ACLs to anyone who can reach the controllers. */
 import { expect, test } from "vitest";
 import { exposureOf } from "../../../src/protocol/security/unauthenticated-controller-check.js";
 
@@ -13,7 +13,7 @@ const exposure = (more: { readonly [name: string]: string }) => {
   return exposureOf((name) => settings[name] ?? null);
 };
 
-test("a port in plain text is named with the two lines that close it, and the one that vouches for it", () => {
+test("a plaintext controller port is rejected, with the settings that secure it or explicitly allow it", () => {
   const found = exposure({});
   expect(found?.isRejected).toBe(true);
   expect(found?.why).toContain('"listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL"');
@@ -39,7 +39,7 @@ test.each<[string, { readonly [name: string]: string }]>([
   ["somebody vouches for the port", { "kontiki.controller.accepts": "plaintext" }],
   ["everybody may do everything in any case", { "super.users": "User:admin;User:ANONYMOUS" }],
   ["ZooKeeper coordinates", { "controller.listener.names": "" }],
-])("nothing is said where %s", (_, settings) => {
+])("nothing is reported if %s", (_, settings) => {
   expect(exposure(settings)).toBeNull();
 });
 
@@ -52,6 +52,6 @@ test.each<[string, { readonly [name: string]: string }]>([
     },
   ],
   ["lets everybody in where no rule speaks, as Kafka does", { "allow.everyone.if.no.acl.found": "true" }],
-])("a cluster that %s is warned, and may begin", (_, settings) => {
+])("a cluster that %s gets a warning but may start", (_, settings) => {
   expect(exposure(settings)).toMatchObject({ isRejected: false });
 });

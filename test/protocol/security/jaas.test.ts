@@ -1,4 +1,4 @@
-/** sasl.jaas.config as people write it, and what is said where it cannot be read: never a value of it. */
+/** Parsing of real-world sasl.jaas.config values. Error messages must never include a configured value. */
 import { expect, test } from "vitest";
 import { readJaas } from "../../../src/protocol/security/jaas.js";
 
@@ -37,4 +37,4 @@ test.each([
   [`${PLAIN} username="alice" password="s3cret";`, 'the word "required" is missing after PlainLoginModule'],
   [`${PLAIN} required username="alice" "s3cret";`, 'option 2 of PlainLoginModule is not name="value"'],
   [`${PLAIN} required username= ;`, 'option 1 of PlainLoginModule is not name="value"'],
-])("says what is wrong with <%s>", (text, wrong) => expect(readJaas(text)).toEqual({ wrong }));
+])("reports the error in <%s>", (text, wrong) => expect(readJaas(text)).toEqual({ wrong }));

@@ -1,4 +1,4 @@
-/** Certificates written as no authority writes them, and as OpenSSL takes them all the same. */
+/** Certificates with an encoding that no CA produces, but that OpenSSL accepts. */
 import { X509Certificate } from "node:crypto";
 
 interface Item {
@@ -9,7 +9,7 @@ interface Item {
 const SEQUENCE = 0x30;
 const VERSION = 0xa0;
 
-/** The same certificate, with the length of its subject in so many bytes. Its signature does not fit any more. */
+/** Re-encodes the length of the certificate's subject in `lengthBytes` bytes, which invalidates its signature. */
 export function withLongSubjectLength(certificate: string, lengthBytes: number): string {
   const [whole] = itemsOf(new X509Certificate(certificate).raw);
   const [body, ...signature] = itemsOf(whole?.content);

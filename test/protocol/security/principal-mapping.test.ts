@@ -1,4 +1,4 @@
-/** Expected names are what Kafka 4.3.1 makes of the same rules. */
+/** The expected names are Kafka 4.3.1's results for the same rules. */
 import { describe, expect, test } from "vitest";
 import { certificateNames, readPrincipalRules } from "../../../src/protocol/security/principal-mapping.js";
 
@@ -28,7 +28,7 @@ describe("ssl.principal.mapping.rules", () => {
     ["RULE:(a|ab)(c|bcd)?/$1:$2/", "abcd", "a:bcd"],
     ["RULE:((a{2}|b){1,3}?)(.*)/$1-$3/", "aabaa", "aa-baa"],
     ["RULE:CN=([^,]+), ?O=[\\w .-]+/$1/", "CN=Zoë 😀,O=a.b c-d", "Zoë 😀"],
-  ])("%s makes of %s: %s", (rules, subject, name) => {
+  ])("%s maps %s to %s", (rules, subject, name) => {
     expect(readPrincipalRules(rules).nameOf(subject)).toBe(name);
   });
 
@@ -42,7 +42,7 @@ describe("ssl.principal.mapping.rules", () => {
     ["RULE:(a)\\1/$1/", "back references"],
     ["RULE:(?=a)a/x/", "lookahead"],
     ["RULE:a/${n}/", "group n does not exist"],
-  ])("%j is refused: %s", (rules, told) => {
+  ])("%j is rejected: %s", (rules, told) => {
     expect(() => readPrincipalRules(rules)).toThrow(told);
   });
 
@@ -51,15 +51,12 @@ describe("ssl.principal.mapping.rules", () => {
     [String.raw`RULE:^CN=(Zo\u00eb)$/$1/`, "CN=Zoë", "Zoë"],
     ["RULE:^CN=([^,]{1,1024})$/$1/", "CN=a", "a"],
     ["RULE:^C(.*?)+[^,]*?$/$1/", "CN=a", "N"], // Java captures nothing here, but ACLs may be stored for this name
-  ])(
-    "%s, which RE2 refuses or reads in another way, makes of %s what released builds made: %s",
-    (rules, subject, name) => {
-      expect(readPrincipalRules(rules).nameOf(subject)).toBe(name);
-    },
-  );
+  ])("%s, which RE2 rejects or interprets differently, maps %s as released builds did: %s", (rules, subject, name) => {
+    expect(readPrincipalRules(rules).nameOf(subject)).toBe(name);
+  });
 
-  test("a name that is made to take long takes no longer than another", () => {
-    // By trying every way one after the other, this would take longer than the universe has lasted.
+  test("a name crafted to cause backtracking is mapped as quickly as any other", () => {
+    // A backtracking engine would take exponential time on this pattern.
     const { nameOf } = readPrincipalRules("RULE:^CN=((a+)+)+,(.*,)*(.*,)*(.*,)*x$/$1/");
     expect(nameOf(`CN=${"a".repeat(1_000)}${",".repeat(500)}`)).toBe(null);
   });
@@ -76,9 +73,6 @@ test.each([
   ["RULE:^CN=(.*?),.*$/$1/", String.raw`CN=a,O=b\=c`, { name: "a" }],
   ["RULE:^CN=(\\w+=\\w+)$/$1/", String.raw`CN=a\=b`, { name: "a=b" }],
   ["RULE:^O=.*$/x/", String.raw`CN=a\=b`, null],
-])(
-  "by %s the certificate of %s has the name that it has in Kafka, and the one that earlier builds gave it",
-  (rules, subject, names) => {
-    expect(certificateNames(readPrincipalRules(rules), subject)).toEqual(names);
-  },
-);
+])("%s maps the certificate of %s to both its Kafka name and its name in earlier builds", (rules, subject, names) => {
+  expect(certificateNames(readPrincipalRules(rules), subject)).toEqual(names);
+});

@@ -1,4 +1,4 @@
-/** What a client says to log in, word by word, and which servers it does not believe. */
+/** The exact SASL messages that the client sends, and the server responses that it rejects. */
 import { expect, test } from "vitest";
 import { beginSasl, type SaslStep } from "../../../src/protocol/security/sasl-client.js";
 
@@ -23,12 +23,12 @@ test("SCRAM: the exchange of RFC 7677", () => {
   expect(exchange.next(Buffer.from("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="))).toBe("done");
 });
 
-test("SCRAM: a comma in a name does not end it", () => {
+test("SCRAM: a comma in a user name is escaped", () => {
   expect(text(scram("a,b=c", "x").first)).toBe(`n,,n=a=2Cb=3Dc,r=${NONCE}`);
 });
 
 test.each([["v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95H4="], ["v="], [""]])(
-  "SCRAM: a server that does not know the password is not believed: <%s>",
+  "SCRAM: a server that does not know the password is rejected: <%s>",
   (last) => {
     const exchange = scram("user", "pencil");
     exchange.next(Buffer.from(SERVER_FIRST));
@@ -43,11 +43,11 @@ test.each([
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4095`, "4095 is not safe"],
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=2000000000`, "2000000000 is not safe"],
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==`, "iteration count missing"],
-])("SCRAM: no password is spent on <%s>", (first, wrong) => {
+])("SCRAM: no proof is sent for the invalid challenge <%s>", (first, wrong) => {
   expect(() => scram("user", "pencil").next(Buffer.from(first))).toThrow(wrong);
 });
 
-test("OAUTHBEARER: the token and what goes with it; a refusal is acknowledged", () => {
+test("OAUTHBEARER: the token is sent with its extensions, and a rejection is acknowledged", () => {
   const exchange = beginSasl(
     { mechanism: "OAUTHBEARER", token: () => "abc.def.ghi", extensions: new Map([["traceId", "7"]]) },
     "",

@@ -1,4 +1,4 @@
-/** The examples of RFC 5802's successor for SHA-256, and what a server keeps of a password. */
+/** The SCRAM-SHA-256 examples of RFC 7677, and the credentials that a server stores for a password. */
 import { describe, expect, test } from "vitest";
 import {
   clientProof,
@@ -38,7 +38,7 @@ describe.each(SCRAM_MECHANISMS)("%s", (mechanism) => {
   const salted = (password: string) => ({ ...RFC, saltedPassword: saltPassword(mechanism, password, RFC) });
   const credential = credentialOf(mechanism, salted("päss,=wörd"));
 
-  test("takes the proof of the right password alone", () => {
+  test("accepts only the proof of the correct password", () => {
     const proofOf = (password: string) => clientProof(mechanism, salted(password).saltedPassword, "exchange");
     expect(isProof(mechanism, credential, "exchange", proofOf("päss,=wörd"))).toBe(true);
     expect(isProof(mechanism, credential, "exchange", proofOf("pass"))).toBe(false);
@@ -47,7 +47,7 @@ describe.each(SCRAM_MECHANISMS)("%s", (mechanism) => {
     expect(isProof(mechanism, credential, "exchange", new Uint8Array(0))).toBe(false);
   });
 
-  test("what is kept reads back as it was written", () => {
+  test("a stored credential round-trips", () => {
     expect(readCredential(credentialText(credential))).toEqual(credential);
     expect(credentialText(credential)).not.toContain(salted("päss,=wörd").saltedPassword.toString("base64"));
   });
@@ -60,6 +60,6 @@ test("names with commas and equals signs survive a message", () => {
 });
 
 test.each(["", "salt=,stored_key=,server_key=,iterations=1", "iterations=4096", "salt=a"])(
-  "<%s> is no credential",
+  "<%s> is not a valid credential",
   (text) => expect(readCredential(text)).toBeNull(),
 );

@@ -1,4 +1,7 @@
-/** Our declarations say what Kafka's say: fields, order, types, versions, nulls, defaults, tags, and what may be dropped. */
+/**
+ * Our message declarations match Kafka's in fields, order, types, versions, nullability, defaults, tags and
+ * ignorability.
+ */
 import { describe, expect, test } from "vitest";
 import { ADVERTISED, APIS } from "../../../src/protocol/wire/supported-apis.js";
 import { OWN_TAGS, type AnyField, type Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
@@ -63,7 +66,10 @@ function both(a: Range, b: Range): Range {
   return first <= last ? { first, last } : NEVER;
 }
 
-/** A field in words that both sides can be brought to; everything is seen within the versions that the message and the parents have. */
+/**
+ * A normalized field description for comparing both declarations, restricted to the versions of the message and the
+ * parent fields.
+ */
 interface Said {
   readonly name: string;
   readonly type: string;
@@ -72,7 +78,8 @@ interface Said {
   readonly tag: number | null;
   readonly tagged: Range;
   readonly fallback: unknown;
-  readonly ignorable: boolean | null; // null: it exists in all versions of its parent, so the question does not arise
+  // null if the field exists in all versions of its parent, where ignorability is irrelevant
+  readonly ignorable: boolean | null;
   readonly members: readonly Said[] | null;
 }
 

@@ -117,7 +117,7 @@ describe("headers", () => {
     readonly hex: string;
   }
 
-  test("of requests read back", () => {
+  test("of requests round-trip", () => {
     const vectors = goldenLines<HeaderVector>("headers.ndjson").filter((one) => one.type === "request");
     expect(vectors.length).toBeGreaterThan(0);
     for (const one of vectors) {
@@ -129,7 +129,7 @@ describe("headers", () => {
     }
   });
 
-  test("of answers are read by the version's flexibility, tags skipped", () => {
+  test("of responses are parsed according to the version's flexibility, and tags are skipped", () => {
     const body = HeartbeatRequest; // any message whose first version is classic and last flexible
     for (const one of goldenLines<HeaderVector>("headers.ndjson").filter((vector) => vector.type === "response")) {
       const version = one.headerVersion === 1 ? 4 : 0;
@@ -142,14 +142,14 @@ describe("headers", () => {
     }
   });
 
-  test("every prefix of a header is refused; a negative length of the client id means none", () => {
+  test("every truncated header is rejected, and a negative client id length means null", () => {
     const header = Buffer.from("001200040000000b0007686f7374696c6500", "hex");
     for (let end = 0; end < header.length; end++)
       expect(() => decodeRequestHeader(header.subarray(0, end))).toThrow(ProtocolError);
     expect(decodeRequestHeader(Buffer.from("0012000400000017fffe00", "hex")).clientId).toBeNull();
   });
 
-  test("a count of tags that cannot be true is refused before the tags are looked at", () => {
+  test("an impossible tag count is rejected before the tags are parsed", () => {
     for (const count of ["ffffffff0f", "ffffff7f", "02"])
       expect(() => decodeRequestHeader(Buffer.from(`001200040000001f000161${count}0001`, "hex"))).toThrow(
         ProtocolError,
@@ -166,7 +166,7 @@ describe("the splitter", () => {
     return Buffer.concat([head, body]);
   };
 
-  test("gives the same frames however the bytes are cut", () => {
+  test("yields the same frames however the input is chunked", () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 8 }),
@@ -179,7 +179,7 @@ describe("the splitter", () => {
             const count = cuts[i % cuts.length] ?? 1;
             const lent = Buffer.from(stream.subarray(at, at + count));
             frames.push(...splitter.push(lent));
-            lent.fill(0xee); // what was lent is overwritten
+            lent.fill(0xee); // overwrite the borrowed chunk
             at += count;
           }
           expect(frames.map(hex)).toEqual(bodies.map(hex));
@@ -189,7 +189,7 @@ describe("the splitter", () => {
     );
   });
 
-  test("judges a length at its four bytes: below, at and above the limit", () => {
+  test("checks the length as soon as its four bytes arrive: below, at and above the limit", () => {
     const length = (n: number) => {
       const head = Buffer.alloc(4);
       head.writeInt32BE(n);
@@ -200,7 +200,7 @@ describe("the splitter", () => {
       expect(() => [...new FrameSplitter(1000).push(length(bad))], `${bad}`).toThrow(ProtocolError);
   });
 
-  test("delivers what came before a broken length", () => {
+  test("delivers the frames that precede an invalid length", () => {
     const seen: string[] = [];
     const push = () => {
       for (const frame of new FrameSplitter(100).push(
@@ -212,7 +212,7 @@ describe("the splitter", () => {
     expect(seen).toEqual(["0102"]);
   });
 
-  test("takes memory as bytes come: a claim of 100 MiB costs next to nothing", () => {
+  test("allocates as bytes arrive, so a declared length of 100 MiB costs almost nothing", () => {
     const before = process.memoryUsage().arrayBuffers;
     const splitters = Array.from({ length: 100 }, () => {
       const splitter = new FrameSplitter(104857600);
@@ -247,7 +247,7 @@ test.each([
   expect([...splitter.push(sent)].map((frame) => pool.lent(frame))).toEqual([isPooled]);
 });
 
-test("frames in pooled memory hold what was sent, until they are given back and whatever was given back before", () => {
+test("pooled frames keep their content until released, regardless of earlier releases", () => {
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 16_000, max: 300_000 })), {
     minLength: 1,
     maxLength: 8,

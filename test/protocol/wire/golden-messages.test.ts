@@ -34,7 +34,7 @@ describe.each(sides)("$name", ({ folder, message }) => {
       const bytes = Buffer.from(one.hex, "hex");
       const value = message.decode(bytes, version);
       expect(plain(value), one.case).toEqual(plain(decoded(message.fields, one.json)));
-      if (one.case === "unknown-tags") continue; // read over, not kept: see the next test
+      if (one.case === "unknown-tags") continue; // unknown tags are skipped, not preserved: see the next test
       expect(hex(message.toBytes(value, version)), `${one.case}, written again`).toBe(one.hex);
       expect(hex(message.toBytes(input(message.fields, one.json), version)), `${one.case}, from JSON alone`).toBe(
         one.hex,
@@ -42,7 +42,7 @@ describe.each(sides)("$name", ({ folder, message }) => {
     }
   });
 
-  test("tagged fields that nobody knows are skipped", () => {
+  test("unknown tagged fields are skipped", () => {
     for (const one of stable.filter((vector) => vector.case === "unknown-tags")) {
       const value = message.decode(Buffer.from(one.hex, "hex"), one.version);
       expect(plain(message.decode(message.toBytes(value, one.version), one.version))).toEqual(plain(value));

@@ -1,4 +1,7 @@
-/** Bytes that are wrong: cut, bent, or claiming more than they bring. They end in a ProtocolError or a value, and cost no more than they are. */
+/**
+ * Malformed input (truncated, mutated, or with excessive lengths) yields a ProtocolError or a value, at a cost
+ * proportional to the input size.
+ */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
@@ -32,7 +35,7 @@ function vectorsOf(
     .map((one) => ({ version: one.version, bytes: Buffer.from(one.hex, "hex") }));
 }
 
-/** True where decoding refuses with a ProtocolError, false where it succeeds; anything else is thrown on. */
+/** Returns true if decoding throws a ProtocolError and false if it succeeds. Rethrows any other error. */
 function refuses(run: () => unknown): boolean {
   try {
     run();
@@ -43,9 +46,10 @@ function refuses(run: () => unknown): boolean {
   }
 }
 
-/** Elements, bytes and characters in a value: what its memory is proportional to. */
+/** Counts the elements, bytes and characters in a value, as an estimate of its memory use. */
 function weight(value: unknown): number {
-  if (typeof value === "string") return value === NO_UUID ? 0 : value.length; // absent ids are one shared text; others have 22 characters for 16 bytes
+  // absent ids share one string; other ids take 22 characters for 16 bytes
+  if (typeof value === "string") return value === NO_UUID ? 0 : value.length;
   if (value instanceof Uint8Array) return value.length;
   if (Array.isArray(value)) return value.length + value.reduce((sum: number, one) => sum + weight(one), 0);
   if (typeof value === "object" && value !== null)
@@ -65,7 +69,7 @@ afterAll(() => {
 describe.each(sides)("$name", ({ folder, message }) => {
   const vectors = vectorsOf(folder, message);
 
-  test("every prefix is refused", () => {
+  test("every prefix is rejected", () => {
     for (const { version, bytes } of vectors) {
       for (let end = 0; end < bytes.length; end++) {
         if (!refuses(() => message.decode(bytes.subarray(0, end), version)))
@@ -74,14 +78,14 @@ describe.each(sides)("$name", ({ folder, message }) => {
     }
   });
 
-  test("bytes after it are ignored", () => {
+  test("trailing bytes are ignored", () => {
     for (const { version, bytes } of vectors)
       expect(message.decode(Buffer.concat([bytes, Buffer.of(0xde, 0xad)]), version)).toEqual(
         message.decode(bytes, version),
       );
   });
 
-  test("bent bytes end in a ProtocolError or in a value that is not much more", () => {
+  test("mutated bytes yield a ProtocolError or a value that is not much larger than the input", () => {
     const bend = fc.record({
       vector: fc.nat(),
       at: fc.nat(),
@@ -103,8 +107,8 @@ describe.each(sides)("$name", ({ folder, message }) => {
   });
 });
 
-describe("claims", () => {
-  test("a count beyond the bytes that remain is refused, in every form", () => {
+describe("declared lengths and counts", () => {
+  test("a count that exceeds the remaining bytes is rejected in every encoding", () => {
     const claims: readonly [version: number, hex: string][] = [
       [1, "7fffffff"],
       [1, "0000000300026162"],
@@ -114,10 +118,11 @@ describe("claims", () => {
     ];
     for (const [version, bytes] of claims)
       expect(() => MetadataRequest.decode(Buffer.from(bytes, "hex"), version), bytes).toThrow(/cannot fit/);
-    expect(() => MetadataRequest.decode(Buffer.from("808080800800", "hex"), 9)).toThrow(ProtocolError); // fits into 32 bits, not into what follows
+    // the count fits in 32 bits but exceeds the remaining bytes
+    expect(() => MetadataRequest.decode(Buffer.from("808080800800", "hex"), 9)).toThrow(ProtocolError);
   });
 
-  test("a string that grows beyond its limit when it is written again is refused", () => {
+  test("a string that would exceed its limit when re-encoded is rejected", () => {
     const named = (byte: number, count: number) => {
       const bytes = Buffer.alloc(4 + 2 + count, byte);
       bytes.writeInt32BE(1);
@@ -130,9 +135,9 @@ describe("claims", () => {
     expect(named(0x61, 0x7fff)).toHaveLength(0x7fff);
   });
 
-  test("an array of objects has a limit beside the bytes: at it, and above", () => {
+  test("an array of objects has an element limit independent of its size: at and above the limit", () => {
     const topics = (count: number) => {
-      const bytes = Buffer.alloc(4 + count * 2 + 1); // names of no characters
+      const bytes = Buffer.alloc(4 + count * 2 + 1); // empty topic names
       bytes.writeInt32BE(count);
       return MetadataRequest.decode(bytes, 1).topics?.length;
     };
@@ -166,7 +171,8 @@ describe("requests that were sent to a real broker", () => {
       for (const frame of new FrameSplitter(104857600).push(bytes)) {
         const header = decodeRequestHeader(frame);
         const message = messages.get(header.apiKey);
-        if (header.apiKey === 18 && !anyMessage(ApiVersionsRequest).speaks(header.apiVersion)) return "parsed"; // answered whatever it holds
+        // always gets a response, regardless of its body
+        if (header.apiKey === 18 && !anyMessage(ApiVersionsRequest).speaks(header.apiVersion)) return "parsed";
         if (message === undefined || !message.speaks(header.apiVersion)) return "refused";
         message.decode(frame.subarray(header.bytes), header.apiVersion);
         outcome = "parsed";
@@ -178,11 +184,11 @@ describe("requests that were sent to a real broker", () => {
     }
   }
 
-  /** What differs from Kafka on purpose. */
+  /** Intentional differences from Kafka. */
   const OTHERWISE: ReadonlyMap<string, string> = new Map([
     ["header-tag-count-huge", "a count of 2^32 - 1 cannot be true; Kafka takes it for none"],
   ]);
-  /** Kafka's handlers close these after parsing them. */
+  /** Kafka's handlers close the connection after parsing these requests. */
   const byHandler = new Set(["software-name-empty", "software-name-bad", "software-version-bad"]);
 
   const sent = goldenLines<Sent>("hostile.ndjson").filter((one) => one.listener !== "controller");
@@ -200,7 +206,7 @@ describe("requests that were sent to a real broker", () => {
       const parsed = fate(Buffer.from(one.hex, "hex"));
       if (OTHERWISE.has(one.name)) expect(parsed, one.name).toBe("refused");
       else if (one.thenHalfClose === true)
-        continue; // closing is the client's doing
+        continue; // the client itself closes the connection
       else if (one.kafka.closes) expect(parsed, one.name).toBe("refused");
       else expect(parsed, one.name).toBe(one.kafka.answers > 0 ? "parsed" : "waits");
     }

@@ -1,4 +1,4 @@
-/** Records inside other bytes, byte for byte as Apache Kafka 4.3.1 writes them. */
+/** Structures that are embedded in other byte fields, byte for byte as Apache Kafka 4.3.1 writes them. */
 import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
 import {
@@ -126,7 +126,7 @@ const VERSIONED: { readonly [name: string]: AnyMessage } = {
   ControlRecordTypeSchema: anyMessage(control.ControlRecordTypeSchema),
 };
 
-/** They carry their version as a field, so there is no prefix. */
+/** These records carry their version as a field, so they have no version prefix. */
 const BARE: { readonly [name: string]: AnyMessage } = {
   LeaderChangeMessage: anyMessage(unread.LeaderChangeMessage),
   SnapshotHeaderRecord: anyMessage(unread.SnapshotHeaderRecord),
@@ -191,7 +191,7 @@ describe.each([
     }
   });
 
-  test("every prefix is refused", () => {
+  test("every prefix is rejected", () => {
     for (const one of ours) {
       const bytes = Buffer.from(one.hex, "hex");
       for (let end = 0; end < bytes.length; end++)
@@ -244,7 +244,7 @@ test("a producer snapshot's checksum covers what follows it", () => {
   }
 });
 
-test("a newer client's subscription is read as far as we know it, a newer record of our own is damage", () => {
+test("a newer subscription version is read as the latest known, but rejected in strict mode", () => {
   const newest = encodeVersioned(ConsumerProtocolSubscription, 3, { topics: ["a"], rackId: "r" });
   const newer = Buffer.concat([newest, Buffer.of(1, 2, 3)]);
   newer.writeInt16BE(4, 0);

@@ -1,4 +1,4 @@
-/** What a declaration promises to those who read and write messages. */
+/** The guarantees that a message declaration gives to code that decodes and encodes messages. */
 import { describe, expect, test } from "vitest";
 import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
@@ -75,7 +75,7 @@ describe("a decoded value", () => {
 });
 
 describe("an input", () => {
-  test("may leave out what keeps its default", () => {
+  test("may omit fields that have their default value", () => {
     const partial: Input<typeof HeartbeatRequest> = { groupId: "g" };
     expect(HeartbeatRequest.decode(HeartbeatRequest.toBytes(partial, 4), 4)).toEqual({
       groupId: "g",
@@ -88,7 +88,7 @@ describe("an input", () => {
     ]);
   });
 
-  test("loses an ignorable field silently, and keeps its default anywhere", () => {
+  test("drops an ignorable field silently, and may hold a default value in any version", () => {
     expect(Example.decode(Example.toBytes({ only1: 5n }, 2), 2).only1).toBe(0n);
     expect(Example.decode(Example.toBytes({ since1: 7 }, 0), 0).since1).toBe(7);
     expect(() =>
@@ -96,7 +96,7 @@ describe("an input", () => {
     ).not.toThrow();
   });
 
-  test("is refused where a field that matters would be lost", () => {
+  test("is rejected if a non-ignorable field would be lost", () => {
     expect(() => Example.toBytes({ since1: 8 }, 0)).toThrow(
       new UnsupportedError("data -1 v0 has no since1, and its value must not be dropped"),
     );
@@ -107,7 +107,7 @@ describe("an input", () => {
     expect(() => HeartbeatRequest.toBytes({ groupInstanceId: "i" }, 2)).toThrow(UnsupportedError);
   });
 
-  test("that answers an old version drops what it has no words for", () => {
+  test("for an old response version drops the fields that the version lacks", () => {
     const leader = { currentLeader: { leaderId: 3, leaderEpoch: 4 } };
     const answer = (version: number) =>
       FetchResponse.decode(FetchResponse.toBytes({ responses: [{ partitions: [leader] }] }, version), version)
@@ -116,7 +116,7 @@ describe("an input", () => {
     expect(answer(12)).toMatchObject(leader);
   });
 
-  test("is refused where null, a number or a text has no room", () => {
+  test("is rejected if a null, number or string does not fit its field", () => {
     expect(() => Example.toBytes({ note: null }, 0)).toThrow(UnsupportedError);
     expect(Example.decode(Example.toBytes({ note: null }, 1), 1).note).toBeNull();
     expect(() => Example.toBytes({ id: 2 ** 31 }, 0)).toThrow(UnsupportedError);
@@ -132,7 +132,7 @@ describe("an input", () => {
     expect(() => Example.decode(Buffer.alloc(10), -1)).toThrow(/no version -1/);
   });
 
-  test("text of every length and script comes back", () => {
+  test("strings of every length and script round-trip", () => {
     for (const version of [0, 2]) {
       for (const text of [
         "",
@@ -166,7 +166,7 @@ describe("tagged fields", () => {
     expect(Example.decode(encoded, 3).inner).toBeNull();
   });
 
-  test("were ordinary before the version that tagged them", () => {
+  test("are regular fields in versions before they became tagged", () => {
     expect(hex(Example.toBytes({ moved: 1 }, 2))).toBe("00000000" + "01" + "00000007" + "00000001" + "00");
     expect(Example.decode(Example.toBytes({ moved: 1 }, 2), 2).moved).toBe(1);
   });
@@ -199,7 +199,7 @@ describe("parts", () => {
     }
   });
 
-  test("an empty answer is one small part", () => {
+  test("an empty response is one small part", () => {
     expect(ProduceResponse.encode({}, 9).parts.length).toBe(1);
   });
 });

@@ -1,4 +1,4 @@
-/** Varints, hashes and uuids: what Kafka computes, we compute. */
+/** Varints, hashes and UUIDs match Kafka's results. */
 import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
 import { uuid, uuidFromBytes, uuidToBytes } from "../../../src/platform/base/branded-id-types.js";
@@ -15,7 +15,7 @@ import { hex } from "./vectors.js";
 interface Varint {
   readonly value?: string;
   readonly bytes?: string;
-  readonly unsignedVarint?: string; // of `value`: its bytes; of `bytes`: its value
+  readonly unsignedVarint?: string; // the encoding of `value`, or the decoded value of `bytes`
   readonly varint?: string;
   readonly varlong?: string;
   readonly unsignedVarintBytesUsed?: number;
@@ -51,7 +51,7 @@ describe("varints", () => {
     }
   });
 
-  test("odd forms: longer than needed, too long, cut", () => {
+  test("unusual encodings: overlong, too long and truncated", () => {
     const odd = vectors.filter((one) => one.bytes !== undefined);
     expect(odd.length).toBeGreaterThan(0);
     for (const one of odd) {
@@ -111,12 +111,9 @@ describe("hashes", () => {
     for (const one of hashes.shareCoordinator) expect(coordinatorPartition(one.key, 50)).toBe(one.partitionOf50);
   });
 
-  test.each([null, 7, "7", []])(
-    "an int64 is a bigint, and %j is refused rather than written as some number",
-    (value) => {
-      expect(() => new Writer().int64(value as never)).toThrow(UnsupportedError);
-    },
-  );
+  test.each([null, 7, "7", []])("an int64 must be a bigint, and %j is rejected instead of being coerced", (value) => {
+    expect(() => new Writer().int64(value as never)).toThrow(UnsupportedError);
+  });
 
   test("CRC-32C and uuids", () => {
     for (const one of hashes.crc) expect(crc32c(Buffer.from(one.hex, "hex"))).toBe(one.crc32c);
@@ -127,7 +124,7 @@ describe("hashes", () => {
   });
 });
 
-test("numbers that do not fit are refused: at and beyond each end", () => {
+test("numbers are accepted at each bound and rejected beyond it", () => {
   const ends = {
     int8: [-0x80, 0x7f],
     int16: [-0x8000, 0x7fff],

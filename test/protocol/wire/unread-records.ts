@@ -1,4 +1,4 @@
-/** Records that Kafka writes and no build of ours reads: with them the codec is compared on more of its bytes. */
+/** Records that Kafka writes but Kontiki never reads. They extend the codec comparison to more of Kafka's output. */
 import { array, data, int16, int32, int64, since, string, struct, uuid } from "../../../src/protocol/wire/message.js";
 
 export const ConsumerGroupPartitionMetadataValue = data(
@@ -44,7 +44,7 @@ export const SnapshotHeaderRecord = data(
   { versions: [0, 0], flexibleSince: 0 },
   {
     version: int16(),
-    lastContainedLogTimestamp: int64(), // ms of wall time
+    lastContainedLogTimestamp: int64(), // wall-clock time in ms
   },
 );
 

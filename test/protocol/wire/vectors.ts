@@ -1,4 +1,7 @@
-/** Kafka's vectors as values of ours: JSON as its converter prints it, turned into what a decoder returns or an encoder takes, by the declaration. */
+/**
+ * Converts Kafka's test vectors (JSON from its converter) to decoder output or encoder input, using the message
+ * declaration.
+ */
 import { expect } from "vitest";
 import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
 import type { Message } from "../../../src/protocol/wire/message.js";
@@ -7,17 +10,17 @@ import { uuid } from "../../../src/platform/base/branded-id-types.js";
 export type Json = { readonly [name: string]: unknown };
 export type AnyMessage = Message<unknown, unknown>;
 
-/** The union of all messages as one type that decodes and encodes anything: tests hand it values that they built by the declaration. */
+/** Erases a message's type, so that tests can pass values that they built from its declaration. */
 export function anyMessage(message: Message<unknown, never>): AnyMessage {
   return message as AnyMessage;
 }
 
-/** What a decoder must return for `json`: members that are left out are at their defaults. */
+/** The value that a decoder must return for `json`, with defaults for omitted fields. */
 export function decoded(fields: Fields, json: Json): { [name: string]: unknown } {
   return convertStruct(fields, json, true);
 }
 
-/** What an encoder is given for `json`: members that are left out stay out. */
+/** The encoder input for `json`. Omitted fields stay omitted. */
 export function input(fields: Fields, json: Json): { [name: string]: unknown } {
   return convertStruct(fields, json, false);
 }
@@ -50,11 +53,11 @@ function convert(field: AnyField, json: unknown, fill: boolean): unknown {
     case "struct":
       return convertStruct(field.kind.fields, json as Json, fill);
     default:
-      return json; // numbers, booleans and texts are themselves
+      return json; // numbers, booleans and strings need no conversion
   }
 }
 
-/** Buffers and plain views hold the same bytes but are not equal to an assertion. */
+/** Normalizes byte arrays, because assertions treat a Buffer and a Uint8Array with the same bytes as different. */
 export function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return { bytes: Buffer.from(value).toString("hex") };
   if (Array.isArray(value)) return value.map(plain);

@@ -32,7 +32,7 @@ test("a production file starts one node: replicas are limited, and no password i
   expect(await kafka.settings("prices")).toMatchObject({ "retention.ms": "259200000" });
 });
 
-test("with logins its users and ACLs hold, also after reset", async () => {
+test("with authentication, the file's users and ACLs apply, even after a reset", async () => {
   const secret = SAMPLE.replace("shop.password", "secret");
   writeFileSync(join(folder, "secret"), "first\r\n");
   const kafka = await start(secret, { nodes: 3, protocol: "SASL_PLAINTEXT" });
@@ -44,7 +44,7 @@ test("with logins its users and ACLs hold, also after reset", async () => {
   }
 });
 
-test("the option users replaces a password that is not on this machine", async () => {
+test("the users option overrides a password whose file is missing", async () => {
   await expect(start(SAMPLE, { protocol: "SASL_PLAINTEXT" })).rejects.toThrow(
     /cluster\.yaml:9: user shop: file \S+ does not exist/,
   );
@@ -53,7 +53,7 @@ test("the option users replaces a password that is not on this machine", async (
   expect(await kafka.records("orders")).toHaveLength(1);
 });
 
-test("what the cluster refuses is named with file and line", () =>
+test("a definition that the cluster rejects is reported with its file and line", () =>
   expect(start("topics:\n  a: {config: {segment.bytes: 1}}")).rejects.toThrow(
     /cluster\.yaml:2: topic a: .*segment\.bytes/,
   ));

@@ -1,4 +1,4 @@
-/** Brokers of a test cluster are killed, frozen and cut off, and leaders move. */
+/** Killing, freezing and isolating the brokers of a test cluster, and moving leaders. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { client, cluster, consumerOf, leaderOf, producerOf, until, valuesOf } from "./stage.js";
@@ -20,7 +20,7 @@ test("a leader that is killed is replaced, and is in sync again once it has star
   expect(await valuesOf(kafka)).toEqual(["a", "b"]);
 });
 
-test("a killed broker loses what was not on its disk; one that is stopped loses nothing", async () => {
+test("a killed broker loses unsynced records, and a cleanly stopped broker loses nothing", async () => {
   const kafka = await cluster({ topics: { orders: {}, fast: { config: { "kontiki.acks.durable": false } } } });
   const { send } = await producerOf(client(kafka));
   for (const end of ["kill", "stop"] as const) {
@@ -33,7 +33,7 @@ test("a killed broker loses what was not on its disk; one that is stopped loses 
   expect(await valuesOf(kafka, "fast")).toEqual(["before stop"]);
 });
 
-test("what all replicas have acknowledged outlasts the death of all", async () => {
+test("records acknowledged by all replicas survive when all brokers are killed", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { send } = await producerOf(client(kafka));
   await send(["a", "b"]);
@@ -43,7 +43,7 @@ test("what all replicas have acknowledged outlasts the death of all", async () =
   expect(await valuesOf(kafka)).toEqual(["a", "b", "c"]);
 });
 
-test("a frozen broker answers nothing, and all of it when it resumes", async () => {
+test("a frozen broker responds to its pending requests only after it resumes", async () => {
   const kafka = await cluster();
   const { send } = await producerOf(client(kafka), { retry: { retries: 0 } });
   await send(["a"]);
@@ -57,7 +57,7 @@ test("a frozen broker answers nothing, and all of it when it resumes", async () 
   expect(await valuesOf(kafka)).toEqual(["a", "b"]);
 });
 
-test("the others notice a frozen leader in real time, or in advance", async () => {
+test("a frozen leader is replaced in real time or during advance()", async () => {
   const kafka = await cluster({ nodes: 3, clock: "manual" });
   for (const wait of [() => kafka.advance("5s"), () => Promise.resolve()]) {
     const broker = kafka.broker(await leaderOf(kafka));
@@ -69,7 +69,7 @@ test("the others notice a frozen leader in real time, or in advance", async () =
   }
 });
 
-test("a follower that is cut off from its leader alone leaves the ISR after replica.lag.time.max.ms", async () => {
+test("a follower isolated only from its leader leaves the ISR after replica.lag.time.max.ms", async () => {
   const kafka = await cluster({ nodes: 5 });
   const lines = await kafka.partitions("orders");
   const [leader = 0, follower = 0] = lines[0]?.replicas ?? [];
@@ -81,7 +81,7 @@ test("a follower that is cut off from its leader alone leaves the ISR after repl
   expect((await kafka.partitions("orders"))[0]?.isr).toHaveLength(3);
 });
 
-test("a leader that is cut off from all others loses what it acknowledges alone", async () => {
+test("an isolated leader loses the records that it acknowledges with acks=1", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { send } = await producerOf(client(kafka));
   await send(["everywhere"]);
@@ -95,7 +95,7 @@ test("a leader that is cut off from all others loses what it acknowledges alone"
   expect(await valuesOf(kafka)).toEqual(["everywhere"]);
 });
 
-test("a leader moves to any broker, also one without a replica, with the records", async () => {
+test("leadership moves with the records to any broker, even one without a replica", async () => {
   const kafka = await cluster({ nodes: 5 });
   await (await producerOf(client(kafka))).send(["a"]);
   for (const to of [5, 4, 3, 2, 1, 1]) {
@@ -106,7 +106,7 @@ test("a leader moves to any broker, also one without a replica, with the records
   expect([await leaderOf(kafka), await valuesOf(kafka)]).toEqual([1, ["a"]]);
 });
 
-test("a move that has failed does not hinder the next", async () => {
+test("a failed move does not block the next move", async () => {
   const kafka = await cluster({ nodes: 5 });
   const replicas = (await kafka.partitions("orders"))[0]?.replicas ?? [];
   const [cutOff = 0, other = 0] = [1, 2, 3, 4, 5].filter((id) => !replicas.includes(id));
@@ -116,7 +116,7 @@ test("a move that has failed does not hinder the next", async () => {
   expect(await kafka.partitions("orders")).toMatchObject([{ leader: other, replicas: { length: 3 } }]);
 });
 
-test("a group and a transaction go on when their coordinators move", async () => {
+test("a group and a transaction continue when their coordinators move", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { seen } = await consumerOf(client(kafka), { groupId: "billing" });
   const { producer } = await producerOf(client(kafka), { transactionalId: "shop", idempotent: true });
@@ -132,7 +132,7 @@ test("a group and a transaction go on when their coordinators move", async () =>
   await until(async () => expect((await kafka.groups())[0]?.offsets[0]?.offset).toBeGreaterThan(0));
 });
 
-test("what cannot be done says why", async () => {
+test("an impossible operation fails with a reason", async () => {
   const kafka = await cluster({ nodes: 3 });
   expect(() => kafka.broker(0)).toThrow("0 is not a whole number from 1 to 3");
   await expect(kafka.broker(1).cutOffFrom(1)).rejects.toThrow("cannot be isolated from itself");
@@ -145,7 +145,7 @@ test("what cannot be done says why", async () => {
   await expect((await cluster()).moveLeader("orders", 0)).rejects.toThrow("no other broker is running");
 });
 
-test("after any faults of brokers, heal() brings back every replica and every acknowledged record", async () => {
+test("after any broker faults, heal() restores every replica and every acknowledged record", async () => {
   const kafka = await cluster({ nodes: 3, clock: "manual" });
   const { send } = await producerOf(client(kafka));
   const calls = ["kill", "stop", "start", "freeze", "resume", "cutOffFrom", "reconnect", "advance"] as const;

@@ -1,4 +1,4 @@
-/** snapshot(), restore() and reset(), and what connected clients make of them. */
+/** snapshot(), restore() and reset(), and their effect on connected clients. */
 import {
   AclOperationTypes,
   AclPermissionTypes,
@@ -16,7 +16,7 @@ async function ask(kafka: TestCluster, ...question: Parameters<WireClient["ask"]
   return wire.ask(...question).finally(() => wire.close());
 }
 
-test.each([1, 3])("%i nodes: topics, records, settings, offsets and the clock are as they were", async (nodes) => {
+test.each([1, 3])("%i nodes: topics, records, settings, offsets and the clock are restored", async (nodes) => {
   const kafka = await cluster({ nodes, clock: "manual", topics: { orders: {}, gone: {} } });
   const { send } = await producerOf(client(kafka));
   const admin = await connected(client(kafka).admin());
@@ -56,7 +56,7 @@ test.each([1, 3])("%i nodes: topics, records, settings, offsets and the clock ar
   expect(await valuesOf(kafka)).toEqual(["a", "b"]);
 });
 
-test("users and ACLs are as they were", async () => {
+test("users and ACLs are restored", async () => {
   const settings = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:admin",
@@ -84,7 +84,7 @@ test("users and ACLs are as they were", async () => {
   expect(await valuesOf(kafka)).toEqual(["b"]);
 });
 
-test("a transaction that was open is open again, and can end the other way", async () => {
+test("an open transaction is restored as open, and can end with a different outcome", async () => {
   const kafka = await cluster({ nodes: 3, clock: "manual" });
   const { producer } = await producerOf(client(kafka), { transactionalId: "t", idempotent: true });
   const transaction = await producer.transaction();
@@ -99,7 +99,7 @@ test("a transaction that was open is open again, and can end the other way", asy
   await until(async () => expect(await valuesOf(kafka)).toEqual(["open", "behind it"]));
 });
 
-test("an idempotent producer goes on, though its sequence is ahead of the log", async () => {
+test("an idempotent producer continues although its sequence is ahead of the log", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { send } = await producerOf(client(kafka), { idempotent: true });
   await send(["before"]);
@@ -111,7 +111,7 @@ test("an idempotent producer goes on, though its sequence is ahead of the log", 
   }
 });
 
-test("it does so after a restart of the leader too, and its retries are still recognised", async () => {
+test("an idempotent producer also continues after a leader restart, and its retries are deduplicated", async () => {
   const kafka = await cluster();
   const { send } = await producerOf(client(kafka), { idempotent: true });
   await send(["before"]);
@@ -127,7 +127,7 @@ test("it does so after a restart of the leader too, and its retries are still re
   expect(await valuesOf(kafka)).toEqual(["before", "one", "two"]);
 });
 
-test("a producer goes on in a transaction that was open in the snapshot", async () => {
+test("a producer continues a transaction that was open in the snapshot", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { producer } = await producerOf(client(kafka), { transactionalId: "t", idempotent: true });
   const transaction = await producer.transaction();
@@ -141,7 +141,7 @@ test("a producer goes on in a transaction that was open in the snapshot", async 
   await until(async () => expect(await valuesOf(kafka)).toEqual(["before", "after"]));
 });
 
-test("no producer id and no leader epoch is given out twice", async () => {
+test("no producer id or leader epoch is issued twice", async () => {
   const kafka = await cluster({ nodes: 3 });
   const ids = new Set<unknown>();
   let epoch = -1;
@@ -158,7 +158,7 @@ test("no producer id and no leader epoch is given out twice", async () => {
   expect(ids.size).toBe(3);
 });
 
-test("a consumer rejoins and reads from the committed offset; a member that has gone holds up nobody", async () => {
+test("a consumer rejoins and resumes at the committed offset without waiting for departed members", async () => {
   const kafka = await cluster({ nodes: 3, clock: "manual" });
   const { send } = await producerOf(client(kafka));
   await send(["before"]);
@@ -177,7 +177,7 @@ test("a consumer rejoins and reads from the committed offset; a member that has 
   await until(() => expect(seen).toEqual(["one", "two", "three"]));
 });
 
-test("a snapshot of a cluster in trouble restores to a whole one", async () => {
+test("a snapshot with failed brokers restores to a healthy cluster", async () => {
   const kafka = await cluster({ nodes: 3 });
   const { send } = await producerOf(client(kafka));
   await kafka.broker(await leaderOf(kafka)).kill();
@@ -189,7 +189,7 @@ test("a snapshot of a cluster in trouble restores to a whole one", async () => {
   expect(await valuesOf(kafka)).toEqual(["a"]);
 });
 
-test("a restore ends faults, and one that never struck still fails close()", async () => {
+test("a restore ends faults, but a fault that never triggered still fails close()", async () => {
   const kafka = await cluster();
   kafka.fail({ api: "Produce", error: "INVALID_RECORD" });
   await kafka.reset();

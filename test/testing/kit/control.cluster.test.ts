@@ -1,4 +1,4 @@
-/** The control API over real HTTP: each route, the client that Testcontainers uses, and wrong requests. */
+/** The control API over real HTTP: each route, the client that Testcontainers uses, and invalid requests. */
 import { readFileSync } from "node:fs";
 import * as http from "node:http";
 import { join } from "node:path";
@@ -23,7 +23,7 @@ interface Answer {
   readonly json: { readonly [name: string]: unknown };
 }
 
-/** Without a content type; a body goes in chunks, unless the headers have its length. */
+/** Sends a request without a content type. The body is chunked unless the headers give its length. */
 function send(line: string, body: string | Buffer | object = "", headers: http.OutgoingHttpHeaders = {}) {
   const [method, path] = line.split(" ");
   return new Promise<Answer>((resolve, reject) => {
@@ -66,7 +66,7 @@ afterAll(() => Promise.allSettled([server.close(), session.close()]));
 describe("the calls", () => {
   beforeEach(start);
 
-  test("null leaves out an option of a topic, too", async () => {
+  test("null is treated as an omitted topic option", async () => {
     await ok("POST /topics", { prices: { partitions: null, replicas: 1, config: { "retention.ms": null } } });
     expect(await kafka.partitions("prices")).toHaveLength(2);
   });
@@ -86,7 +86,7 @@ describe("the calls", () => {
     await kafka.failBucket({});
   });
 
-  test("a fault strikes a client, and is counted", async () => {
+  test("a fault affects a client and is counted", async () => {
     const fault = await kafka.fail({ ...REFUSED, times: 2 });
     expect(await fault.struck()).toBe(0);
     await Promise.all([fault.whenStruck(2), produce("one")]);
@@ -97,7 +97,7 @@ describe("the calls", () => {
     await kafka.close();
   });
 
-  test("a fault that never struck is listed, and fails one close, also after a reset and another start", async () => {
+  test("a fault that never triggered is listed and fails one close, even after a reset and another start", async () => {
     await (await kafka.fail(REFUSED)).clear();
     await produce("passes");
     await kafka.reset();
@@ -114,7 +114,7 @@ describe("the calls", () => {
     });
   });
 
-  test("a wait ends at its timeout, or with its fault", async () => {
+  test("a wait ends at its timeout or when its fault ends", async () => {
     const { id } = await ok("POST /faults", REFUSED);
     expect(await send(`POST /faults/${id}/wait`, { timeout: "20ms" })).toMatchObject({
       status: 409,
@@ -130,7 +130,7 @@ describe("the calls", () => {
     });
   });
 
-  test("beyond the limit of faults, the oldest that has struck is forgotten", async () => {
+  test("beyond the fault limit, the oldest triggered fault is dropped", async () => {
     const { id } = await ok("POST /faults", { ...REFUSED, times: 1 });
     await produce("one");
     for (let i = 1; i < FAULTS_MAX; i++) session.clear(String((await session.fail(REFUSED)).id));
@@ -140,7 +140,7 @@ describe("the calls", () => {
     expect((await send("POST /faults", REFUSED)).status).toBe(409);
   });
 
-  test("brokers end, freeze and come back", async () => {
+  test("brokers stop, freeze and recover", async () => {
     const broker = kafka.broker(2);
     const steps = { kill: "down", start: "running", freeze: "frozen", resume: "running", stop: "down" } as const;
     for (const [call, state] of Object.entries(steps)) {
@@ -155,7 +155,7 @@ describe("the calls", () => {
     expect(await broker.state()).toBe("running");
   });
 
-  test("a broker that is cut off leaves the ISR, and returns", async () => {
+  test("an isolated broker leaves the ISR and later rejoins it", async () => {
     const isr = async () => (await kafka.partitions("orders"))[0]?.isr.sort();
     await kafka.broker(3).cutOffFrom(1, 2);
     await kafka.advance("1m");
@@ -178,7 +178,7 @@ describe("the calls", () => {
     }
   });
 
-  test("time moves, and retention with it", async () => {
+  test("advancing time applies retention", async () => {
     await produce("old");
     const before = await kafka.now();
     await kafka.advance("8d");
@@ -223,7 +223,7 @@ describe("the calls", () => {
     expect((await send("POST /topics", { prices: {} })).status).toBe(409);
   });
 
-  test("the history is given and judged", async () => {
+  test("the history is returned and verified", async () => {
     await produce("one");
     const history = await kafka.history();
     expect(history.length).toBeGreaterThan(0);
@@ -289,7 +289,7 @@ describe("requests", () => {
     ["POST /start", { host: "localhost" }, 400, "unknown option host"],
     ["POST /start", { nodes: 10 }, 400, "from 1 to 9"],
     ["POST /start", { advertised: ["localhost:1"] }, 400, "for each broker"],
-  ])("%s is refused (%#), and the cluster goes on", async (line, body, status, words) => {
+  ])("%s is rejected (%#), and the cluster keeps running", async (line, body, status, words) => {
     expect(await send(line, body)).toMatchObject({
       status,
       headers: { "content-type": "application/json; charset=utf-8" },
@@ -306,7 +306,7 @@ describe("requests", () => {
     { host: "127.0.0.1.example.com:9080" },
     { "sec-fetch-site": "cross-site" },
     { "x-forwarded-for": "192.0.2.1" },
-  ])("a request with %j neither steers nor reads", async (headers) => {
+  ])("a request with %j can neither control nor read the cluster", async (headers) => {
     const before = await kafka.now();
     expect((await send("POST /advance", second, headers)).status).toBe(403);
     expect((await send("GET /topics/orders/records", "", headers)).status).toBe(403);

@@ -20,6 +20,8 @@ test("the types of all entry points compile with TypeScript's default libraries,
       .map(({ messageText }) => `${file.fileName}: ${ts.flattenDiagnosticMessageText(messageText, " ")}`),
   );
   expect(ours.length).toBeGreaterThan(entries.length);
-  expect(errors.filter((one) => !one.includes("Cannot find module 'testcontainers'"))).toEqual([]); // users of that entry point install it
-  expect(ours.filter((file) => !ts.isExternalModule(file)).map(({ fileName }) => fileName)).toEqual([]); // they would declare globals
+  // users of that entry point install testcontainers themselves
+  expect(errors.filter((one) => !one.includes("Cannot find module 'testcontainers'"))).toEqual([]);
+  // files that are not modules would declare globals
+  expect(ours.filter((file) => !ts.isExternalModule(file)).map(({ fileName }) => fileName)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Each kind of fault as kafkajs meets it. */
+/** How kafkajs handles each kind of fault. */
 import { type ConsumerConfig, Kafka, type KafkaConfig, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Fault, startTestCluster, type TestCluster } from "../../../src/testing.js";
@@ -65,7 +65,7 @@ test("an error for one partition lets the other be written", async () => {
   expect(await written()).toEqual(["b"]);
 });
 
-test("a late acknowledgement comes after the record was written", async () => {
+test("a delayed acknowledgement arrives after the record was written", async () => {
   const send = await sender();
   const fault = kafka.fail({ api: "Produce", delay: "1h" });
   const sent = send("a");
@@ -93,7 +93,7 @@ test.each<Fault>([
   await expect.poll(() => [...new Set(seen)].sort(), { timeout: 10_000 }).toEqual(["a", "b"]);
 });
 
-test("a consumer gets nothing during an endless rebalance, and goes on after it", async () => {
+test("a consumer receives nothing during an endless rebalance, and resumes afterwards", async () => {
   const send = await sender();
   const seen = await consume();
   const fault = kafka.fail({ group: "g", rebalance: "endless" });

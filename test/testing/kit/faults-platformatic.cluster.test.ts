@@ -1,4 +1,7 @@
-/** Each kind of fault as @platformatic/kafka meets it, which speaks the newest versions: topics by id, and the consumer protocol of KIP-848. */
+/**
+ * How @platformatic/kafka handles each kind of fault. It uses the newest protocol versions, including topic ids and the
+ * KIP-848 consumer protocol.
+ */
 import { Consumer, Producer, stringDeserializers, stringSerializers } from "@platformatic/kafka";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Fault, startTestCluster, type TestCluster } from "../../../src/testing.js";
@@ -59,7 +62,7 @@ test("a dropped acknowledgement is a timeout, though the record was written", as
   expect(await written()).toEqual(["a"]);
 });
 
-test("a consumer skips no record for errors of one partition", async () => {
+test("a consumer skips no records when one partition returns errors", async () => {
   await sender()("a", "b");
   const fault = kafka.fail({ api: "Fetch", topic: "orders", partition: 1, error: "NOT_LEADER_OR_FOLLOWER", times: 2 });
   const { seen } = await consume("classic");
@@ -67,7 +70,7 @@ test("a consumer skips no record for errors of one partition", async () => {
   expect(fault.struck).toBe(2);
 });
 
-test("a member of the consumer protocol has no partitions during an endless rebalance, and goes on after it", async () => {
+test("a KIP-848 member has no partitions during an endless rebalance, and resumes afterwards", async () => {
   const { consumer, seen } = await consume("consumer");
   const held = () => consumer.assignments?.flatMap(({ partitions }) => partitions).length;
   await expect.poll(held, { timeout: 10_000 }).toBe(2);

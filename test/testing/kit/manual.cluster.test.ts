@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { startTestCluster } from "../../../src/testing.js";
-import "../../../src/testing/kit/test-cluster.js"; // compiled here, not within the time of the first test
+// imported here so that compilation does not count toward the first test's timeout
+import "../../../src/testing/kit/test-cluster.js";
 
 const IMPORTED = { Kafka, logLevel, startTestCluster, afterAll, afterEach, beforeAll, expect, test, vi };
 const page = (name: string) => readFileSync(join(__dirname, "../../../docs/develop", name), "utf8");
 
-/** The code of a section, which may use what its own imports name. */
+/** Runs the code blocks of a section, with only the names that they import in scope. */
 function run(section: string): void {
   const code = [...section.matchAll(/^```js\n([^]*?)^```$/gm)].map(([, block]) => block).join("\n");
   const imports = /^import \{ (.*) \} from .*$/gm;
@@ -23,4 +24,4 @@ const ten = page("test-examples.md");
 
 describe("the first example", () => run(first));
 describe("ten tests", () => run(ten));
-test("they are ten", () => expect(ten.match(/^test\(/gm)).toHaveLength(10));
+test("the section has ten tests", () => expect(ten.match(/^test\(/gm)).toHaveLength(10));

@@ -1,4 +1,4 @@
-/** advance() in the middle of a rebalance: a member that is alive has all its time left for the next step. */
+/** advance() during a rebalance: a live member keeps its full timeout for the next step. */
 import { expect, onTestFinished, test } from "vitest";
 import { WireClient } from "../../broker/server/wire-client.js";
 import { cluster } from "./stage.js";
@@ -47,7 +47,7 @@ test("a member of the consumer protocol may still revoke a partition", async () 
   expect(await membersInAnHour()).toBe(2);
 });
 
-test("a classic member among those of the consumer protocol may still send SyncGroup, and rejoin", async () => {
+test("a classic member of a KIP-848 group may still send SyncGroup and rejoin", async () => {
   const { wire, joinClassic, join, membersInAnHour } = await stage();
   await join("first");
   const member = await joinClassic();

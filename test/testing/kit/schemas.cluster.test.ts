@@ -8,7 +8,7 @@ import { Authority } from "../../protocol/security/certificates.js";
 import { copied } from "../../tools/copy/stage.js";
 import { client, cluster, leaderOf, producerOf } from "./stage.js";
 
-test("it outlives its leader, and snapshots include it, while timers are fake and the clock stands still", async () => {
+test("the registry survives its leader and is included in snapshots, with fake timers and a manual clock", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const kafka = await cluster({ schemas: true, nodes: 3, clock: "manual" });
@@ -25,7 +25,7 @@ test("it outlives its leader, and snapshots include it, while timers are fake an
   expect(await subjectsOf(kafka.registry)).toEqual([]);
 });
 
-test("a topic that demands schemas takes its own at every leader, and a copy of it needs no registry", async () => {
+test("every leader validates a topic's schemas, and a copy of the topic needs no registry", async () => {
   const config = { "confluent.value.schema.validation": "true" };
   const kafka = await cluster({
     schemas: true,
@@ -60,7 +60,7 @@ test("a topic that demands schemas takes its own at every leader, and a copy of 
   await expect((await producerOf(client(target))).send(["plain"])).rejects.toMatchObject(invalid);
 });
 
-test("it has the cluster's users, says when no broker runs, and ends with the cluster", async () => {
+test("the registry shares the cluster's users, reports when no broker runs, and stops with the cluster", async () => {
   const kafka = await cluster({ schemas: true, users: { alice: "secret" } });
   const subjects = (auth?: string) => ask(`${kafka.registry}/subjects`, { auth, agent: false });
   expect((await subjects()).status).toBe(401);
@@ -71,7 +71,7 @@ test("it has the cluster's users, says when no broker runs, and ends with the cl
   await expect(subjects()).rejects.toThrow("ECONNREFUSED");
 });
 
-test.each(["required", "requested"])("with certificates %s, a caller is whom its certificate names", async (how) => {
+test.each(["required", "requested"])("with certificates %s, a caller is identified by its certificate", async (how) => {
   const authority = Authority.create();
   const own = authority.issue();
   const kafka = await cluster({
@@ -100,7 +100,7 @@ test.each(["required", "requested"])("with certificates %s, a caller is whom its
   expect(await ask(kafka.registry.replace("https", "http"))).toMatchObject(refused(400, "https://"));
 });
 
-test("it is off unless asked for, by its option", async () => {
+test("the registry is disabled unless its option is set", async () => {
   expect((await cluster()).registry).toBe("");
   await expect(startTestCluster({ settings: { "kontiki.schemas.listener": 8081 } })).rejects.toThrow("options schemas");
   await expect(startTestCluster({ schemas: "yes" as never })).rejects.toThrow("must be true or false");

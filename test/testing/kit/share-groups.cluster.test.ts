@@ -1,4 +1,4 @@
-/** Share groups in a test cluster: what `groups()` shows, faults of their requests, and `advance()`. */
+/** Share groups in a test cluster: `groups()`, faults in their requests, and `advance()`. */
 import { expect, onTestFinished, test } from "vitest";
 import { openQueue, type Job } from "../../../src/queue.js";
 import type { TestCluster } from "../../../src/testing.js";
@@ -26,10 +26,10 @@ test("a share group is listed with its start offset and lag, and keeps its membe
   });
   await kafka.advance("1h");
   expect((await kafka.groups())[0]?.members).toEqual(before?.members);
-  expect(await first.done()).toBe(false); // its lock has run out
+  expect(await first.done()).toBe(false); // the record's lock has expired
 });
 
-test("an error for a partition keeps its acknowledgements from the broker, and the session goes on", async () => {
+test("a partition error keeps its acknowledgements from the broker, and the session continues", async () => {
   const kafka = await cluster({ clock: "manual" });
   const next = await worker(kafka, ["a", "b"]);
   const [first, second] = [await next(), await next()];

@@ -1,8 +1,9 @@
-/** Test clusters and kafkajs clients that end with the test. */
+/** Test clusters and kafkajs clients that are closed when the test ends. */
 import { Kafka, logLevel, Partitioners, type KafkaConfig, type ProducerConfig, type ConsumerConfig } from "kafkajs";
 import { onTestFinished, vi } from "vitest";
 import { startTestCluster, type TestCluster, type TestClusterOptions } from "../../../src/testing.js";
-import "../../../src/testing/kit/test-cluster.js"; // compiled here, not within the time of the first test
+// imported here so that compilation does not count toward the first test's timeout
+import "../../../src/testing/kit/test-cluster.js";
 
 export async function cluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const kafka = await startTestCluster({ topics: { orders: {} }, ...options });
@@ -31,7 +32,7 @@ export async function producerOf(kafka: Kafka, config: ProducerConfig = {}) {
   return { producer, send };
 }
 
-/** @returns what it has read of orders */
+/** @returns the values consumed from the topic orders */
 export async function consumerOf(kafka: Kafka, config: ConsumerConfig) {
   const retry = { initialRetryTime: 10, maxRetryTime: 200, retries: 20 };
   const consumer = await connected(kafka.consumer({ heartbeatInterval: 50, maxWaitTimeInMs: 50, retry, ...config }));

@@ -27,14 +27,14 @@ describe("a test cluster", () => {
     expect(await valuesOf(kafka)).toEqual(["a"]);
   });
 
-  test("shares nothing with others that run at once", async () => {
+  test("shares no state with concurrent clusters", async () => {
     const all = await Promise.all([1, 3, 1].map((nodes) => cluster({ nodes })));
     for (const [i, kafka] of all.entries()) await (await producerOf(client(kafka))).send([`of ${i}`]);
     await all[0]?.advance("8d");
     expect(await Promise.all(all.map((kafka) => valuesOf(kafka)))).toEqual([[], ["of 1"], ["of 2"]]);
   });
 
-  test("frees its ports at close, which may be called again, and refuses other calls then", async () => {
+  test("frees its ports on close, allows a repeated close, and rejects other calls afterwards", async () => {
     const kafka = await startTestCluster({ nodes: 3 });
     expect(await Promise.all(kafka.bootstrap.map(isOpen))).toEqual([true, true, true]);
     await Promise.all([kafka.close(), kafka.close()]);
@@ -53,7 +53,7 @@ describe("a test cluster", () => {
     expect(await Promise.all(kafka.bootstrap.map(isOpen))).toEqual([true, true, true]);
   });
 
-  test("listens where it is asked to, and leaves no port open if one is taken", async () => {
+  test("listens on the requested ports, and leaves none open if one is taken", async () => {
     const taken = createServer();
     onTestFinished(() => void taken.close());
     await new Promise<void>((resolve) => taken.listen(0, "127.0.0.1", resolve));
@@ -63,7 +63,7 @@ describe("a test cluster", () => {
     expect((await cluster({ port })).bootstrap).toEqual([`127.0.0.1:${port}`]);
   });
 
-  test("answers an idle fetch early, so that kafkajs with its defaults disconnects at once", async () => {
+  test("answers an idle fetch early, so that kafkajs with its defaults disconnects promptly", async () => {
     const kafka = await cluster();
     const wire = await WireClient.open(Number(kafka.bootstrap[0]?.split(":")[1]));
     onTestFinished(() => wire.close());
@@ -72,7 +72,7 @@ describe("a test cluster", () => {
     expect(await wire.ask("Fetch", 11, fetch)).toMatchObject({ responses: [{ topic: "orders" }] });
   });
 
-  test("says where a fault that does not strike was asked for, and why it does not", async () => {
+  test("reports where a fault that never triggered was added, and why it did not trigger", async () => {
     const kafka = await cluster();
     const fault = kafka.fail({ api: "Produce", topic: "order", error: "NOT_LEADER_FOR_PARTITION" });
     await (await producerOf(client(kafka))).send(["a"]);
@@ -81,7 +81,7 @@ describe("a test cluster", () => {
     await expect(kafka.close()).rejects.toThrow(why);
   });
 
-  test("passes the nodes' log on", async () => {
+  test("forwards the nodes' logs", async () => {
     const lines: string[] = [];
     await cluster({ log: (line) => void lines.push(line) });
     expect(lines.map((line) => JSON.parse(line) as unknown)).toContainEqual(
@@ -89,14 +89,17 @@ describe("a test cluster", () => {
     );
   });
 
-  test.each(["plain", "scram-sha-256", "scram-sha-512"] as const)("lets its users in by %s", async (mechanism) => {
-    const kafka = await cluster({ users: { alice: "sécret" } });
-    const as = (password: string) =>
-      client(kafka, { sasl: { mechanism: mechanism as "plain", username: "alice", password } });
-    await (await producerOf(as("sécret"))).send(["a"]);
-    await expect(as("other").admin().connect()).rejects.toThrow(/authentication failed/i);
-    expect(await valuesOf(kafka)).toEqual(["a"]);
-  });
+  test.each(["plain", "scram-sha-256", "scram-sha-512"] as const)(
+    "authenticates its users with %s",
+    async (mechanism) => {
+      const kafka = await cluster({ users: { alice: "sécret" } });
+      const as = (password: string) =>
+        client(kafka, { sasl: { mechanism: mechanism as "plain", username: "alice", password } });
+      await (await producerOf(as("sécret"))).send(["a"]);
+      await expect(as("other").admin().connect()).rejects.toThrow(/authentication failed/i);
+      expect(await valuesOf(kafka)).toEqual(["a"]);
+    },
+  );
 
   test.each<[unknown, string]>([
     [{ node: 3 }, "unknown option node; did you mean nodes?"],
@@ -117,13 +120,13 @@ describe("a test cluster", () => {
     [{ protocol: "SSL" }, "ssl.keystore"],
     [{ users: { alice: "x" }, protocol: "PLAINTEXT" }, "has no password authentication"],
     [{ users: { alice: 1 } }, "requires a name and a password"],
-  ])("refuses %j", async (options, message) => {
+  ])("rejects %j", async (options, message) => {
     await expect(startTestCluster(options as TestClusterOptions)).rejects.toThrow(message);
   });
 });
 
 describe("reading", () => {
-  test("records have what was sent, compressed or not", async () => {
+  test("records match what was sent, compressed or not", async () => {
     const kafka = await cluster({ topics: { orders: { partitions: 2 } } });
     const { producer } = await producerOf(client(kafka));
     const headers = { from: "köln", via: ["a", "b"], ["__proto__"]: "text" };
@@ -144,7 +147,7 @@ describe("reading", () => {
     expect(await kafka.records("orders", { partition: 1, encoding: "hex" })).toMatchObject([{ value: "c3bc" }]);
   });
 
-  test("records are all there, also beyond one fetch, and none that was deleted", async () => {
+  test("records are read across several fetches and exclude deleted records", async () => {
     const kafka = await cluster();
     const { send } = await producerOf(client(kafka));
     for (let i = 0; i < 24; i++) await send([String(i).padEnd(900_000), "small"]);
@@ -154,7 +157,7 @@ describe("reading", () => {
     expect((await kafka.records("orders")).map(({ offset }) => offset)).toEqual([...Array(48).keys()].slice(3));
   });
 
-  test("records of transactions are there once they are committed", async () => {
+  test("transactional records are visible once committed", async () => {
     const kafka = await cluster({ nodes: 3 });
     const { producer } = await producerOf(client(kafka), { transactionalId: "t", idempotent: true });
     for (const end of ["abort", "commit", "open"] as const) {
@@ -183,7 +186,7 @@ describe("reading", () => {
     expect(await kafka.groups()).toMatchObject([{ id: "billing", state: "Empty", members: [], lag: 3 }]);
   });
 
-  test("settings are those in force, without passwords", async () => {
+  test("settings show their effective values, without passwords", async () => {
     const settings = { "log.retention.hours": 1, "ssl.key.password": "secret" };
     const kafka = await cluster({ settings, topics: { orders: { config: { "cleanup.policy": "compact" } } } });
     expect(await kafka.settings("orders")).toMatchObject({ "cleanup.policy": "compact", "retention.ms": "3600000" });
@@ -210,7 +213,7 @@ describe("durations", () => {
     ["2w", 1_209_600_000],
   ])("%j is %i ms", (given, ms) => expect(durationMs(given, "advance")).toBe(ms));
 
-  test.each([-1, NaN, Infinity, "", "7x", "6M", "-1h", "1h and", "101000d", undefined])("%j is refused", (given) =>
+  test.each([-1, NaN, Infinity, "", "7x", "6M", "-1h", "1h and", "101000d", undefined])("%j is rejected", (given) =>
     expect(() => durationMs(given as string, "advance")).toThrow(/^advance: .* is not a duration/),
   );
 });

@@ -33,20 +33,23 @@ test("records, lag, history and snapshots cover both tiers, also during an outag
   await kafka.verify();
 });
 
-test.each(["real", "manual"] as const)("advancing a %s clock applies both retentions, and cleans up", async (clock) => {
-  const kafka = await cluster({ clock, ...tiered({ "local.retention.ms": 3_600_000, "retention.ms": 86_400_000 }) });
-  await kafka.advance("30d");
-  await (await producerOf(client(kafka))).send(["a", "b"]);
-  await kafka.advance("59m");
-  expect(await localStart(kafka)).toBe(0);
-  await kafka.advance("2m");
-  expect([await localStart(kafka), await valuesOf(kafka)]).toEqual([2, ["a", "b"]]);
-  await kafka.restore(await kafka.snapshot());
-  expect(await dataObjects(kafka)).toHaveLength(1);
-  await kafka.advance("23h");
-  expect([await dataObjects(kafka), await valuesOf(kafka)]).toEqual([[], []]);
-  await kafka.verify();
-});
+test.each(["real", "manual"] as const)(
+  "advancing a %s clock applies local and total retention, and cleans up",
+  async (clock) => {
+    const kafka = await cluster({ clock, ...tiered({ "local.retention.ms": 3_600_000, "retention.ms": 86_400_000 }) });
+    await kafka.advance("30d");
+    await (await producerOf(client(kafka))).send(["a", "b"]);
+    await kafka.advance("59m");
+    expect(await localStart(kafka)).toBe(0);
+    await kafka.advance("2m");
+    expect([await localStart(kafka), await valuesOf(kafka)]).toEqual([2, ["a", "b"]]);
+    await kafka.restore(await kafka.snapshot());
+    expect(await dataObjects(kafka)).toHaveLength(1);
+    await kafka.advance("23h");
+    expect([await dataObjects(kafka), await valuesOf(kafka)]).toEqual([[], []]);
+    await kafka.verify();
+  },
+);
 
 test("offload explains why it cannot upload, and succeeds after heal", async () => {
   const kafka = await cluster({ topics: { ...tiered().topics, plain: {} } });

@@ -10,7 +10,7 @@ const CLOCKS = ["real", "manual"] as const;
 const membersOf = async (kafka: TestCluster) => (await kafka.groups())[0]?.members ?? [];
 
 describe.each(CLOCKS)("with the %s clock", (clock) => {
-  test("retention deletes by the time since a record was written, whatever its client's clock says", async () => {
+  test("retention uses the time since a record was written, regardless of the client's clock", async () => {
     const kafka = await cluster({ nodes: 3, clock, topics: { orders: { config: { "segment.ms": 3_600_000 } } } });
     const { send } = await producerOf(client(kafka));
     await send(["first week"]);
@@ -27,7 +27,7 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     expect(await valuesOf(kafka)).toEqual([]);
   });
 
-  test("a record does not age by the marker of a transaction before it", async () => {
+  test("an earlier transaction marker does not make a record expire sooner", async () => {
     const kafka = await cluster({ clock });
     await kafka.advance("1d");
     const { producer } = await producerOf(client(kafka), { transactionalId: "t", idempotent: true });
@@ -42,7 +42,7 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     expect(await valuesOf(kafka)).toEqual([]);
   });
 
-  test("a timestamp from long ago counts as it is", async () => {
+  test("an explicit old timestamp is used unchanged for retention", async () => {
     const kafka = await cluster({ clock });
     const { producer } = await producerOf(client(kafka));
     await producer.send({ topic: "orders", messages: [{ value: "old", timestamp: String(kafka.now() - 8 * DAY_MS) }] });
@@ -80,7 +80,7 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     expect(await valuesOf(kafka)).toEqual(["behind it"]);
   });
 
-  test("a member that is alive keeps its place and offsets for a year; without it they expire", async () => {
+  test("a live member keeps its membership and offsets for a year, and an empty group's offsets expire", async () => {
     const kafka = await cluster({ nodes: 3, clock });
     await (await producerOf(client(kafka))).send(["a"]);
     await consumerOf(client(kafka), { groupId: "billing", heartbeatInterval: 3_000 });
@@ -97,7 +97,7 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     await kafka.heal();
   });
 
-  test("a silent member is removed after its session, and the one that is alive is waited for", async () => {
+  test("a silent member is removed after its session timeout, and the rebalance waits for a live member", async () => {
     const kafka = await cluster({ clock, topics: { orders: { partitions: 2 } } });
     const join = (clientId: string) =>
       consumerOf(client(kafka, { clientId }), { groupId: "g", sessionTimeout: 60_000 });
@@ -105,7 +105,8 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     await until(async () => expect(await kafka.groups()).toMatchObject([{ state: "Stable", members: [{}, {}] }]));
     const alive = (await membersOf(kafka)).find(({ clientId }) => clientId === "alive");
     kafka.fail({ clientId: "silent", drop: true });
-    const slow = kafka.fail({ clientId: "alive", api: "Heartbeat", delay: "1s" }); // it cannot rejoin meanwhile
+    // keeps the member from rejoining during the advance
+    const slow = kafka.fail({ clientId: "alive", api: "Heartbeat", delay: "1s" });
     await slow.whenStruck();
     await kafka.advance("30s");
     expect(await membersOf(kafka)).toHaveLength(2);
@@ -114,12 +115,13 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
     await kafka.heal();
   });
 
-  test("the same holds for members of the consumer protocol", async () => {
+  test("session expiry works the same way for members of the consumer protocol", async () => {
     const kafka = await cluster({ clock, topics: { orders: { partitions: 2 } } });
     for (const clientId of ["alive", "silent"]) {
       const options = { clientId, groupId: "g", bootstrapBrokers: [...kafka.bootstrap] };
       const consumer = new Consumer({ ...options, groupProtocol: "consumer", deserializers: stringDeserializers });
-      onTestFinished(() => Promise.resolve(consumer.close(true)).catch(() => undefined)); // it may have been fenced
+      // the consumer may have been fenced
+      onTestFinished(() => Promise.resolve(consumer.close(true)).catch(() => undefined));
       (await consumer.consume({ topics: ["orders"], maxWaitTime: 100 })).on("error", () => undefined).resume();
     }
     await until(async () => expect(await membersOf(kafka)).toHaveLength(2));
@@ -130,7 +132,7 @@ describe.each(CLOCKS)("with the %s clock", (clock) => {
   });
 });
 
-test("the manual clock stands still while requests are served and real time passes", async () => {
+test("the manual clock does not advance while requests are served and real time passes", async () => {
   const config = { "message.timestamp.type": "LogAppendTime", "retention.ms": 1 };
   const settings = { "log.retention.check.interval.ms": 10 };
   const kafka = await cluster({ nodes: 3, clock: "manual", settings, topics: { orders: { config } } });
@@ -145,7 +147,7 @@ test("the manual clock stands still while requests are served and real time pass
   expect(await kafka.records("orders")).toMatchObject([{ value: "b", timestamp: kafka.now() }]);
 });
 
-test("the real clock goes on after advance, and things expire by it", async () => {
+test("the real clock keeps running after advance(), and still drives expiry", async () => {
   const settings = { "log.retention.check.interval.ms": 10 };
   const kafka = await cluster({ settings, topics: { orders: { config: { "retention.ms": 100 } } } });
   await kafka.advance("1d");
@@ -156,7 +158,7 @@ test("the real clock goes on after advance, and things expire by it", async () =
   await until(async () => expect(await valuesOf(kafka)).toEqual([]));
 });
 
-test("what is due happens in order", async () => {
+test("due events run in order", async () => {
   const deleted: string[] = [];
   const log = (line: string) => void deleted.push(...(/"log":"(\w+)-0".*retention deleted/.exec(line)?.slice(1) ?? []));
   const keeping = (ms: number) => ({ config: { "retention.ms": ms } });

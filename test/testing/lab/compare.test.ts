@@ -1,4 +1,4 @@
-/** How a comparison is made fair, and what it makes of moments that different processes tell. */
+/** How a comparison is kept fair, and how it combines timestamps from different processes. */
 import { describe, expect, test } from "vitest";
 import { compareOptions } from "../../../src/cli/command-runners/benchmark-comparison-options.js";
 import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
@@ -33,7 +33,7 @@ import { readSettings } from "../../../src/node/settings.js";
 import { trafficIn } from "../../../src/platform/host/network/process-tcp-stats.js";
 import type { BrokerNumberName } from "../../../src/controller/metadata/broker-settings.js";
 
-describe("who is measured when", () => {
+describe("the measurement schedule", () => {
   test("arms take turns, and each begins a round as often as the others", () => {
     const order = turns(["a", "b", "c"], 4).map(({ round, arm }) => `${round}${arm}`);
     expect(order.join(" ")).toBe("1a 1b 1c 2b 2c 2a 3c 3a 3b 4a 4b 4c");
@@ -46,7 +46,7 @@ describe("who is measured when", () => {
     ]);
   });
 
-  test("one property at a time is turned off, of the arms that take part", () => {
+  test("one property at a time is disabled, in the participating arms only", () => {
     const causes = withoutOneThing(["raft", "zookeeper-design"]);
     expect(causes.map(({ arm, switches }) => [arm, switches.length])).toEqual([
       ["raft", 1],
@@ -55,7 +55,7 @@ describe("who is measured when", () => {
     ]);
   });
 
-  test("causes are looked for only by who has an hour, and only where there is a gap to explain", () => {
+  test("causes are investigated only in a full comparison, and only where there is a gap to explain", () => {
     const wanted = { arms: ["raft", "zookeeper-design"], rounds: 2, metrics: null } as const;
     const quick = planned({ ...wanted, isFull: false }, PROFILES.equal);
     expect(quick.map(({ round, arm }) => `${round} ${nameOf(arm)}`)).toEqual([
@@ -75,13 +75,13 @@ describe("who is measured when", () => {
     expect(titles).toHaveLength(8);
   });
 
-  test("of the experiments only those run that find what was asked for", () => {
+  test("only the experiments that produce the requested metrics run", () => {
     const wanted = { arms: ["raft", "raft"], rounds: 1, isFull: false, metrics: ["memory"] } as const;
     const [first] = planned(wanted, PROFILES.equal);
     expect(first?.experiments.map((one) => one.title)).toEqual(["an idle cluster"]);
   });
 
-  test("a quick comparison repeats its main experiments, and all where rounds are asked for", () => {
+  test("a quick comparison repeats its main experiments, or all experiments if rounds are requested", () => {
     const titles = (isRepeated: boolean) =>
       planned({ arms: ["raft"], rounds: 2, isFull: false, metrics: null, isRepeated }, PROFILES.equal)
         .filter(({ round }) => round === 2)
@@ -95,7 +95,7 @@ describe("who is measured when", () => {
       ({ round, arm, experiments }) => experiments.map(({ title }) => `${round} ${nameOf(arm)}: ${title}`),
     );
 
-  test("faults and kills that are asked for run alone and in every round; separate controllers meet only faults", () => {
+  test("requested faults and kills run alone in every round, and separate controllers get only faults", () => {
     expect(steps({ faults: ["controller-frozen"], kills: "3", rounds: "2" })).toEqual([
       "1 raft: controller frozen",
       "1 raft: controller kills",
@@ -117,7 +117,7 @@ describe("who is measured when", () => {
     expect(new Set(FAULTS.map(({ id }) => id)).size).toBe(FAULTS.length);
   });
 
-  test("the time that is left follows the pace so far", () => {
+  test("the remaining time is estimated from the pace so far", () => {
     expect(timeLeftMs([10, 10, 20], 0, 0)).toBe(40);
     expect(timeLeftMs([10, 10, 20], 2, 40)).toBe(40);
   });
@@ -134,11 +134,11 @@ describe("an experiment is repeated", () => {
     expect(isSteady(still)).toBe(true);
     expect(isSteady([...still, ...values("zookeeper", [300, 310, 290, 305, 300])])).toBe(true);
     expect(isSteady([...still, ...values("zookeeper", [300, 900, 310, 880, 870])])).toBe(false);
-    expect(isSteady(values("raft", [100, 120]))).toBe(false); // there is no third round to judge by
+    expect(isSteady(values("raft", [100, 120]))).toBe(false); // two rounds are too few to decide
     expect(isSteady([])).toBe(false);
   });
 
-  test("by all arms of a round alike, and without a property only as often as with it", () => {
+  test("equally for all arms of a round, and no more often with a property disabled than enabled", () => {
     const [turn] = planned({ arms: ["raft"], rounds: 1, isFull: false, metrics: ["memory"] }, PROFILES.equal);
     if (turn === undefined) throw new Error("nothing is planned");
     const experiment = "an idle cluster";
@@ -146,7 +146,8 @@ describe("an experiment is repeated", () => {
       unsteady({ ...turn, round }, [{ experiment, measurements }], 3).length;
     const steady = values("raft", [100, 101, 100, 102]);
     expect([inRound(3, steady), inRound(4, steady), inRound(5, steady)]).toEqual([1, 0, 0]);
-    const moves = { ...values("raft", [900])[0], round: 4 } as Measurement; // of the same round, which another arm has begun
+    // a result from the current round, which another arm has started
+    const moves = { ...values("raft", [900])[0], round: 4 } as Measurement;
     expect(inRound(4, [...steady.slice(0, 3), moves])).toBe(0);
     expect(
       inRound(4, [...steady, ...values("raft", [1, 50, 900]).map((one) => ({ ...one, without: "batches" }))]),
@@ -164,7 +165,7 @@ describe("an experiment is repeated", () => {
     expect([after([100, 101, 100]), after([100, 500, 900])]).toEqual([0, 1]);
   });
 
-  test("no longer for what is always 0", () => {
+  test("no further if its value is always 0", () => {
     expect(isSteady(values("raft", [0, 0, 0]))).toBe(true);
     expect(isSteady(values("raft", [0, 0, 1, 1, 1]))).toBe(false);
   });
@@ -183,7 +184,7 @@ describe("fairness", () => {
     directory: "/data",
   });
 
-  test("all arms have one lease, and the same rule of what is acknowledged", () => {
+  test("all arms use the same lease duration and acknowledgement settings", () => {
     const of = ARMS.map((arm) => readSettings(new Map(clusterSettings(plan(arm), 0))).settings);
     const lease = (name: BrokerNumberName) => of.filter((one) => one.has(name)).map((one) => one.number(name));
     expect([...lease("broker.session.timeout.ms"), ...lease("zookeeper.session.timeout.ms")]).toEqual([
@@ -198,7 +199,7 @@ describe("fairness", () => {
     expect(minLeaderTimeoutMs({ electionMs })).toBe(PROFILES.equal.leaseMs("zookeeper"));
   });
 
-  test("a session of that length is one that ZooKeeper gives", () => {
+  test("every session timeout is within the range that ZooKeeper grants", () => {
     const { tickMs, leaseMs } = PROFILES.equal;
     for (const arm of ARMS) {
       expect(leaseMs(arm)).toBeGreaterThanOrEqual(2 * tickMs);
@@ -210,7 +211,7 @@ describe("fairness", () => {
     expect(ARMS.map((arm) => faultMs(PROFILES.equal, arm))).toEqual([11_000, 11_000, 11_000]);
   });
 
-  test("separate controllers are the voters, and no brokers", () => {
+  test("separate controllers are the voters and do not run brokers", () => {
     const combined = plan("raft");
     const contender = { ...combined.contender, isSeparate: true } as const;
     const separate = { ...combined, contender, nodes: [...combined.nodes, ...combined.nodes] };
@@ -223,7 +224,7 @@ describe("fairness", () => {
     expect(of(3)).toEqual(["controller", "CONTROLLER://127.0.0.1:9101", voters]);
   });
 
-  test("nodes that are to be cut off from each other know the addresses of relays", () => {
+  test("nodes that will be partitioned from each other connect through relays", () => {
     const settings = clusterSettings(plan("raft"), 0);
     expect(settings.get("controller.quorum.voters")).toBe("1@127.0.0.1:9201,2@127.0.0.1:9202,3@127.0.0.1:9203");
     expect(settings.get("listeners")).toBe("PLAINTEXT://127.0.0.1:9001,CONTROLLER://127.0.0.1:9101");
@@ -238,7 +239,7 @@ describe("the phases of a failover", () => {
     ...(loadMs === undefined ? {} : { loadMs }),
   });
 
-  test("sum up to the whole, as a quorum tells them", () => {
+  test("add up to the total for a Raft quorum's events", () => {
     const events = [at("no-leader", 110), at("leads", 150), at("controller-elected", 151)];
     expect(failoverPhases({ faultMs: 100, events, decidedMs: 160, appliedMs: 165 })).toEqual({
       value: 65,
@@ -246,7 +247,7 @@ describe("the phases of a failover", () => {
     });
   });
 
-  test("sum up where a controller had to load first, and a broker knew before the client did", () => {
+  test("add up if the controller had to load first, and a broker learned the result before the client", () => {
     const events = [at("controller-elected", 2_900, 800)];
     expect(failoverPhases({ faultMs: 100, events, decidedMs: 2_950, appliedMs: 2_940 })).toEqual({
       value: 2_850,
@@ -254,7 +255,7 @@ describe("the phases of a failover", () => {
     });
   });
 
-  test("of a partition end with the first record that another leader takes", () => {
+  test("of a partition end with the first record that the new leader accepts", () => {
     const events = [
       { atMs: 50, node: 3, name: "leader-elected" },
       { atMs: 300, node: 2, name: "broker-fenced" },
@@ -266,7 +267,7 @@ describe("the phases of a failover", () => {
     });
   });
 
-  test("events are found by their fields, whatever the words", () => {
+  test("events are identified by their fields, not by their message text", () => {
     const line = (fields: object) => JSON.stringify({ time: "1970-01-01T00:00:01.000Z", msg: "reworded", ...fields });
     const read = (text: string) => readEvent(text, 3, (wallMs) => wallMs + 1)?.name ?? null;
     expect(read(line({ event: "controller-elected" }))).toBe("controller-elected");
@@ -279,29 +280,29 @@ describe("the phases of a failover", () => {
   });
 });
 
-describe("what a client felt", () => {
+describe("the impact on a client", () => {
   const acknowledged = [
     { sequence: 0, atMs: 10, by: 1 },
     { sequence: 1, atMs: 20, by: 1 },
     { sequence: 2, atMs: 90, by: 2 },
   ];
 
-  test("the longest gap may be the last one, which is not over", () => {
+  test("the longest gap may be the final, unfinished gap", () => {
     expect(longestGapMs(acknowledged, { fromMs: 0, untilMs: 100 })).toBe(70);
     expect(longestGapMs(acknowledged, { fromMs: 0, untilMs: 190 })).toBe(100);
     expect(longestGapMs([], { fromMs: 5, untilMs: 9 })).toBe(4);
   });
 
-  test("the first record by another leader counts from the fault on", () => {
+  test("the time to the new leader's first record is measured from the fault", () => {
     expect(firstByAnother(acknowledged, 1, 15)?.atMs).toBe(90);
     expect(firstByAnother(acknowledged, 2, 95)).toBeNull();
   });
 
-  test("an acknowledged record that is not there is missing, one that is there unacknowledged is not", () => {
+  test("an absent acknowledged record counts as missing, and a stored unacknowledged record does not", () => {
     expect(missing(acknowledged, new Set([0, 2, 3]))).toEqual([1]);
   });
 
-  test("something goes on, stops, or comes back while the fault lasts", () => {
+  test("an activity is classified as continuing, stopping or resuming during the fault", () => {
     const span = { fromMs: 0, untilMs: 5_000 };
     const every = (fromMs: number, untilMs: number) =>
       Array.from({ length: (untilMs - fromMs) / 100 }, (_, i) => ({ atMs: fromMs + i * 100 }));
@@ -313,7 +314,7 @@ describe("what a client felt", () => {
   });
 });
 
-test("a cut that goes one way leaves the other way open, whoever has dialled", () => {
+test("a one-way partition leaves the other direction open, whichever side connected", () => {
   const text = (cuts: ReturnType<typeof betweenNodes>) => cuts.map(({ from, to }) => `${from} > ${to}`);
   expect(text(betweenNodes(1, [2], "outgoing"))).toEqual(["node 1 > control port 2", "control port 1 > node 2"]);
   expect(text(betweenNodes(1, [2], "incoming"))).toEqual(["node 2 > control port 1", "control port 2 > node 1"]);
@@ -321,7 +322,7 @@ test("a cut that goes one way leaves the other way open, whoever has dialled", (
   expect(text(fromService(1, "incoming"))).toEqual(["coordination service > node 1"]);
 });
 
-test("a machine that is cut off neither coordinates nor replicates, whoever has dialled", () => {
+test("an isolated machine neither coordinates nor replicates, whichever side connected", () => {
   const links = ["control port 2", "client port 2", "coordination service"].map((port) => ["node 1", port]);
   links.push(["node 2", "control port 1"], ["node 2", "client port 1"]);
   const bothWays = links.flatMap(([a, b]) => [`${a} > ${b}`, `${b} > ${a}`]);
@@ -332,7 +333,7 @@ test("a machine that is cut off neither coordinates nor replicates, whoever has 
   ).toEqual(bothWays.sort());
 });
 
-test("messages and bytes are counted of the processes that are asked for", () => {
+test("messages and bytes are counted only for the requested processes", () => {
   const output = `0 0 127.0.0.1:1 127.0.0.1:2 users:(("node",pid=7,fd=20))
 \t cubic bytes_sent:100 bytes_acked:100 data_segs_out:4 data_segs_in:3
 0 0 127.0.0.1:2 127.0.0.1:1 users:(("java",pid=8,fd=4),("java",pid=9,fd=4))
@@ -346,13 +347,13 @@ test("messages and bytes are counted of the processes that are asked for", () =>
 describe("the command line", () => {
   const given = { zookeeper: "none", profile: "equal" } as const;
 
-  test("without Java two arms take part, and real ZooKeeper where it is asked for", () => {
+  test("two arms run without Java, and real ZooKeeper runs on request", () => {
     expect(compareOptions(given)).toMatchObject({ arms: ["raft", "zookeeper-design"], isFull: false, metrics: null });
     expect(compareOptions({ ...given, zookeeper: "auto" }).arms).toEqual(ARMS);
     expect(compareOptions({ ...given, arms: ["raft", "zookeeper"] }).arms).toEqual(["raft", "zookeeper"]);
   });
 
-  test("rounds are a number, or a range whose end the medians decide", () => {
+  test("rounds are a number, or a range that ends early once the medians are stable", () => {
     const rounds = (typed: string | null, full = false) => {
       const options = compareOptions({ ...given, full, ...(typed === null ? {} : { rounds: typed }) });
       return [options.minRounds, options.rounds];
@@ -380,7 +381,7 @@ describe("the command line", () => {
     expect(() => compareOptions({ ...given, kills: "1", partitions: ["10"] })).toThrow("--metrics controller-failover");
   });
 
-  test("unknown arms and metrics are refused, with those that there are", () => {
+  test("unknown arms and metrics are rejected with a list of the valid names", () => {
     expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow(
       "--arms: zk is not one of raft, raft-separate, zookeeper,",
     );

@@ -9,7 +9,7 @@ import type { FeedMessage } from "../../../src/controller/metadata/stream-to-bro
 import { encodeBatch } from "../../../src/controller/metadata/records.js";
 import { TestNet } from "../../controller/quorum/world.js";
 
-test("a broker that has all metadata is sent it again, whole", async () => {
+test("a broker that is up to date is still sent the full metadata", async () => {
   const net = new TestNet();
   const controller = net.node("c").world;
   const machine = new MetadataStateMachine(

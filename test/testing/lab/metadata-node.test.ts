@@ -1,4 +1,4 @@
-/** Metadata nodes under a coordinator in memory, in simulated time. */
+/** Metadata nodes with an in-memory coordinator, in simulated time. */
 import { expect, onTestFinished, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { Settings } from "../../../src/node/settings.js";
@@ -11,7 +11,7 @@ async function threeNodes() {
   const sim = new LiveSimulation();
   onTestFinished(() => sim.close());
   const controller = new MemoryController(sim.world("controller"), new Settings(new Map()));
-  let looks = 0; // a coordinator in memory answers at once: time passes by looking at it
+  let looks = 0; // the in-memory coordinator responds instantly, so each clock read advances the time
   const machineMs = () => sim.nowMs + looks++ / 10;
   const nodes = [1, 2, 3].map((id) => {
     const world = sim.world(`n${id}`);
@@ -72,12 +72,12 @@ test("a node creates topics, reports when they were applied, and changes the ISR
   const probe = { name: `${PROBE}isr000000`, isWhole: false };
   await Promise.all(nodes.map(({ work }) => work.topicSeen({ name: probe.name, withinMs: 1_000 })));
   const altered = (await Promise.all(nodes.map(({ work }) => work.alterProbe(probe)))).filter((one) => one !== null);
-  expect(altered).toHaveLength(1); // by its leader
+  expect(altered).toHaveLength(1); // only the partition's leader alters it
   const asked = { ...probe, partitionEpoch: altered[0]?.partitionEpoch ?? Infinity, withinMs: 1_000 };
   expect(await second.work.partitionSeen(asked)).toBeGreaterThanOrEqual(altered[0]?.beganMs ?? Infinity);
 
   const done = await first.work.changeIsrs({ forMs: 100, together: 5, inFlight: 2 });
   expect(done.taken).toBeGreaterThan(0);
   expect(done.refused).toBe(0);
-  expect(await first.work.fillIsrs()).toBe(0); // the last turn has taken everybody back
+  expect(await first.work.fillIsrs()).toBe(0); // the last pass has already restored every ISR
 });

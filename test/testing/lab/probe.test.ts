@@ -1,4 +1,7 @@
-/** The probe in simulated time: its gaps are those of the cluster, whatever single brokers do. */
+/**
+ * The probe in simulated time. The gaps that it measures must reflect the cluster's availability, not a single broker's
+ * behavior.
+ */
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { once } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -16,7 +19,7 @@ let sim: LiveSimulation;
 beforeEach(() => void (sim = new LiveSimulation()));
 afterEach(() => sim.close());
 
-/** Of a broker. The leader's id is its epoch, too. */
+/** A mock broker's state. The leader's id also serves as the leader epoch. */
 interface State {
   leader: number;
   isFrozen: boolean;
@@ -61,18 +64,18 @@ async function start() {
 test.each([
   ["is frozen", { isFrozen: true }],
   ["is cut off, refuses records and still names itself", { refuses: true }],
-])("a new leader is used as soon as one broker knows of it, while the old one %s", async (_, fault) => {
+])("a new leader is used as soon as one broker reports it, while the old leader %s", async (_, fault) => {
   const { states, write } = await start();
   const writer = await write(-1);
   Object.assign(states[0], fault);
   await sim.sleep(1_000);
   states[1].leader = 2;
   await sim.until("the new leader acknowledges", () => writer.acknowledged.at(-1)?.by === 2, 50);
-  expect(states[0].produced).toBeLessThan(120); // it pauses after each refusal
+  expect(states[0].produced).toBeLessThan(120); // the probe backs off after each rejection
   await writer.stop();
 });
 
-test("a request that waits delays no other to the same broker", async () => {
+test("a pending request does not delay other requests to the same broker", async () => {
   const { states, write } = await start();
   const [waiting, other] = [await write(-1), await write(1)];
   states[0].waits = true;
@@ -82,7 +85,7 @@ test("a request that waits delays no other to the same broker", async () => {
   await Promise.all([waiting.stop(), other.stop()]);
 });
 
-test.runIf(process.platform === "linux")("a connection is known by both of its ports", async () => {
+test.runIf(process.platform === "linux")("a connection is identified by both of its ports", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;

@@ -1,4 +1,7 @@
-/** Relays in simulated time: a cut holds bytes and ends back, one way or both, and loses none. */
+/**
+ * Relays in simulated time: a partition holds back data and connection closes in one or both directions, and loses
+ * nothing.
+ */
 import { afterEach, expect, test } from "vitest";
 import { Cuts, Relay } from "../../../src/testing/lab/compare/tcp-relay.js";
 import type { Connection } from "../../../src/platform/world/network.js";
@@ -22,7 +25,7 @@ function watched(connection: Connection): End {
   return end;
 }
 
-test("bytes of a cut direction wait until it is healed, and so does the end of a connection", async () => {
+test("data and connection closes in a partitioned direction wait until the link is healed", async () => {
   const world = sim.world("here");
   const accepted: End[] = [];
   const server = await world.network.listen({ host: "here", port: 0 }, (one) => void accepted.push(watched(one)));

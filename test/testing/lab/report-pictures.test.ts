@@ -1,4 +1,4 @@
-/** The report draws a failover from what nodes have reported, and results without that still make a report. */
+/** The report draws a failover from the nodes' events. Results without such events still produce a report. */
 import { expect, test } from "vitest";
 import { recordedFailover } from "../../../src/testing/lab/compare/experiments/capture-failover-snapshots.js";
 import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
@@ -41,14 +41,14 @@ const recorded = recordedFailover(
 const older = sampleResults(1);
 const results: Results = { ...older, timelines: older.timelines.slice(0, 1).map((one) => ({ ...one, recorded })) };
 
-test("lanes begin with the role at the fault, count from it, and end with the last look", () => {
+test("each node's timeline starts with its role at the fault and ends at the last observation", () => {
   expect(recorded.lanes.map(({ spans }) => spans.map(({ fromMs, role }) => `${fromMs} ${role}`))).toEqual([
     ["-800 controller", "0 down", "50 unknown"],
     ["-900 broker", "20 loading", "30 controller", "50 unknown"],
   ]);
 });
 
-test("a saved failover is drawn, and its names stay text", () => {
+test("a saved failover is drawn, and its names are escaped", () => {
   const read = readResults(JSON.stringify(results));
   expect(read).toEqual(results);
   const page = reportPage(read as Results);
@@ -58,7 +58,7 @@ test("a saved failover is drawn, and its names stay text", () => {
   expect(page).not.toMatch(/NaN|undefined|Infinity|https?:/);
 });
 
-test("results of an older build have no pictures, and damaged pictures are named", () => {
+test("results of an older build have no pictures, and corrupt pictures are reported", () => {
   expect(reportPage(older)).not.toContain("in pictures");
   expect(readResults(JSON.stringify(results).replace('"loading"', '"king"'))).toEqual({
     wrong: expect.stringContaining("timelines[0].recorded.lanes[1].spans[1].role is not one of"),

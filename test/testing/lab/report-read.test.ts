@@ -8,7 +8,7 @@ import { sampleResults } from "./sample-results.js";
 const sample = sampleResults(2, { rounds: 3 });
 const text = JSON.stringify(sample, null, 2);
 
-/** Anything that JSON can hold. */
+/** Serializes results after an arbitrary change, which need not respect their types. */
 function changed(change: (value: ReturnType<typeof loose>) => void): string {
   const value = loose();
   change(value);
@@ -23,7 +23,7 @@ function loose() {
   };
 }
 
-test("results come back from a file as they were", () => {
+test("results round-trip through a file", () => {
   expect(readResults(text)).toEqual(sample);
 });
 
@@ -56,11 +56,11 @@ test.each([
     changed((value) => value.measurements.slice(2).forEach((one) => (one.arm = "etcd"))),
     "is corrupt: measurements[2].arm is not one of raft, zookeeper, zookeeper-design",
   ],
-])("%s is refused with words that say why", (_, file, wrong) => {
+])("%s is rejected with a reason", (_, file, wrong) => {
   expect(readResults(file)).toEqual({ wrong });
 });
 
-test("what is cut off anywhere is refused, never half read", () => {
+test("a file truncated at any point is rejected, never partly read", () => {
   fc.assert(
     fc.property(fc.nat(text.trimEnd().length - 1), (length) => {
       expect(readResults(text.slice(0, length))).toHaveProperty("wrong");
@@ -68,7 +68,7 @@ test("what is cut off anywhere is refused, never half read", () => {
   );
 });
 
-test("whatever stands in place of a field is refused, or can be shown", () => {
+test("any replacement for a field is either rejected or can be rendered", () => {
   const paths = allPaths(JSON.parse(text) as unknown).filter((_, i) => i % 7 === 0);
   const others = fc.oneof(
     fc.constantFrom(null, -1, 1e308, "", "<script>", true, [], {}, [null]),

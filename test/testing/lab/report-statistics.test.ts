@@ -125,5 +125,5 @@ test("two rounds can show a difference if the metric's other cases give the vari
   expect(scatter.freedom).toBe(10);
   expect(compare(raft, zookeeper, [], scatter)).toMatchObject({ outcome: "more" });
   const wild = compare(samples(2_100, 13_700), samples(2_600, 2_500), [], scatter);
-  expect(wild.outcome).toBe("alike"); // what scatters more than the others keeps its own
+  expect(wild.outcome).toBe("alike"); // a case with more variance than the others uses its own variance
 });

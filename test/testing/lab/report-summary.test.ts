@@ -10,7 +10,7 @@ import { sampleResults } from "./sample-results.js";
 
 const sample = sampleResults(1);
 
-/** Of one metric, case and size. */
+/** Builds measurements for a single metric, case and size. */
 function measured(
   arm: Measurement["arm"],
   values: readonly number[],
@@ -62,7 +62,8 @@ test("failovers are split into four stages, and the frozen controller comes befo
   const phases = { detect: 2_000, elect: 10, load: 300, decide: 40, apply: 650 };
   const failovers = (name: string) => measured("zookeeper", [3_000]).map((one) => ({ ...one, case: name, phases }));
   const summary = summaryOf(failovers("killed"), failovers("frozen"));
-  expect(failoverTables(summary, { profile: "equal" })[0]?.title).toContain("different timeouts"); // results of 0.5.0
+  // results from version 0.5.0
+  expect(failoverTables(summary, { profile: "equal" })[0]?.title).toContain("different timeouts");
   const tables = failoverTables(summary, { profile: "equal", electionMs: 4_000 });
   expect(tables.map(({ title }) => title)).toEqual([
     "What the design decides: a node freezes",
@@ -81,7 +82,7 @@ test("more is better for some metrics", () => {
 });
 
 describe("the verdict", () => {
-  test("is open after one round, however large the gap", () => {
+  test("is inconclusive after one round, however large the gap", () => {
     expect(summaryOf(measured("raft", [1]), measured("zookeeper", [1_000])).rows[0]?.versus[0]?.result).toBe("open");
   });
 
@@ -107,13 +108,13 @@ describe("ranges that do not overlap", () => {
   const wild = [measured("raft", [200, 800, 260, 700]), measured("zookeeper", [900, 850, 9_000, 1_000])] as const;
   const inRounds = (rounds: number) => summaryOf(...wild.map((some) => some.slice(0, rounds))).rows[0]?.versus[0];
 
-  test("are never a tie: they decide from four rounds on, and leave it open before", () => {
+  test("are never a tie: they are decisive from four rounds on, and inconclusive before", () => {
     expect(inRounds(4)?.result).toBe("worse");
     expect(inRounds(3)).toMatchObject({ result: "open", rounds: 3 });
     expect(inRounds(2)).toMatchObject({ result: "open", rounds: 2 });
   });
 
-  test("whatever was measured, a tie is only where a reader sees the ranges overlap", () => {
+  test("a tie is reported only if the displayed ranges overlap", () => {
     const rounds = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(rounds, rounds, rounds, (raft, zookeeper, again) => {
@@ -140,7 +141,7 @@ test("an arm that is measured alone, and twice, is compared with itself", () => 
   expect(rows[0]?.itself).toEqual(rows[0]?.versus);
 });
 
-test("what is counted needs no second round", () => {
+test("an exact count needs no second round", () => {
   const counted = (arm: Measurement["arm"], count: number) =>
     measured(arm, [count]).map((one): Measurement => ({ ...one, metric: "processes" }));
   expect(summaryOf(counted("raft", 3), counted("zookeeper", 6)).rows[0]?.versus).toEqual([
@@ -149,7 +150,7 @@ test("what is counted needs no second round", () => {
   expect(summaryOf(counted("raft", 3), counted("zookeeper", 3)).rows[0]?.versus[0]?.result).toBe("tie");
 });
 
-test("a fault that was tried several times counts by its worst", () => {
+test("a fault that was tried several times is rated by its worst result", () => {
   const [one] = sample.faults.filter(({ arm }) => arm === "raft");
   if (one === undefined) throw new Error("the sample has faults");
   const bad = { ...one, gapMs: 9_000, produce: "stops", lostAcknowledged: 2 } as const;
@@ -161,7 +162,7 @@ test("a fault that was tried several times counts by its worst", () => {
 describe("a cause", () => {
   const gap = [measured("raft", [100, 110, 90]), measured("zookeeper", [1_100, 1_110, 1_090])] as const;
 
-  test("explains the part of the gap that goes with it", () => {
+  test("explains the part of the gap that disappears when it is disabled", () => {
     const { causes } = summaryOf(...gap, measured("zookeeper", [350, 360, 340], "reading it all anew"));
     expect(causes).toHaveLength(1);
     expect(causes[0]).toMatchObject({ arm: "zookeeper", against: "raft", before: 1_100, after: 350 });
@@ -169,7 +170,7 @@ describe("a cause", () => {
     expect(causes.map(isClear)).toEqual([true]);
   });
 
-  test("can be what the better arm has: without it that one comes nearer to the other", () => {
+  test("can be a property of the better arm, whose removal narrows the gap", () => {
     const { causes } = summaryOf(...gap, measured("raft", [600, 610, 590], "a warm standby"));
     expect(causes[0]).toMatchObject({ arm: "raft", against: "zookeeper" });
     expect(causes[0]?.share).toBeCloseTo(0.5, 9);
@@ -182,12 +183,12 @@ describe("a cause", () => {
     );
   });
 
-  test("is not clear within the noise", () => {
+  test("is inconclusive within the noise", () => {
     const { causes } = summaryOf(...gap, measured("zookeeper", [900, 1_400, 1_000], "luck"));
     expect(causes.map(isClear)).toEqual([false]);
   });
 
-  test("is not looked for where there is no gap", () => {
+  test("is not reported if there is no gap", () => {
     const equal = [measured("raft", [100, 110, 90]), measured("zookeeper", [105, 100, 95])];
     expect(summaryOf(...equal, measured("raft", [900, 910, 890], "a warm standby")).causes).toEqual([]);
   });
@@ -211,14 +212,14 @@ test("the order of measurements changes nothing", () => {
   }
 });
 
-test("rounds under other numbers give the same verdicts", () => {
+test("renumbering the rounds does not change the results", () => {
   const verdicts = (results: Results) => summarize(results).rows.map(({ versus }) => versus);
   const rounds = sample.conditions.rounds;
   const turned = sample.measurements.map((one) => ({ ...one, round: ((one.round + 2) % rounds) + 1 }));
   expect(verdicts({ ...sample, measurements: turned })).toEqual(verdicts(sample));
 });
 
-test("nothing measured gives nothing, not even an arm", () => {
+test("no measurements produce an empty summary without arms", () => {
   expect(summarize({ ...sample, measurements: [], faults: [], timelines: [] })).toEqual({
     arms: [],
     compared: [],

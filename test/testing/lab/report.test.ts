@@ -12,7 +12,7 @@ import { sampleResults } from "./sample-results.js";
 
 const EMPTY: Results = { ...sampleResults(1), measurements: [], faults: [], timelines: [] };
 
-/** What a comparison may come out as: whole, short, of some arms, of nothing. */
+/** Possible comparison results: complete, short, with only some arms, and empty. */
 const COMPARISONS: readonly (readonly [string, Results])[] = [
   ...[1, 2, 3].map((seed) => [`all arms, seed ${seed}`, sampleResults(seed)] as const),
   ["one round", sampleResults(4, { rounds: 1 })],
@@ -26,12 +26,12 @@ const COMPARISONS: readonly (readonly [string, Results])[] = [
 describe.each(COMPARISONS)("the page of %s", (_, results) => {
   const page = reportPage(results);
 
-  test("needs nothing from elsewhere: no address, no script, no font, no picture", () => {
+  test("is self-contained, with no external URL, script, font or image", () => {
     expect(page.match(/https?:|\/\/[a-z]|<script|<link|<img|<iframe|@import|@font-face|\bsrc=|\bhref=/gi)).toBeNull();
     expect((page.match(/url\([^)]*\)/g) ?? []).filter((one) => !one.startsWith("url(#"))).toEqual([]);
   });
 
-  test("has no hole where a figure should be, and every element is closed", () => {
+  test("has no missing values, and every element is closed", () => {
     expect(page.match(/NaN|undefined|Infinity|\[object|\bnull\b/)).toBeNull();
     expect(unclosed(page)).toEqual([]);
   });
@@ -47,7 +47,7 @@ test("the table of a whole comparison", async () => {
   await expect(`${summaryTable(sampleResults(1))}\n`).toMatchFileSnapshot("sample-table.txt");
 });
 
-test("names from elsewhere are text, not markup, and move no cursor", () => {
+test("untrusted names cannot inject markup or terminal control codes", () => {
   const evil = `"><script>alert('x')</script>\u001b[2J`;
   const sample = sampleResults(1);
   const named: Results = {
@@ -73,7 +73,7 @@ test("names from elsewhere are text, not markup, and move no cursor", () => {
   expect(page + summaryTable(named)).not.toContain("\u001b");
 });
 
-test("a lost acknowledged record is the first thing that is said of data", () => {
+test("a lost acknowledged record is the first finding reported about data", () => {
   const sample = sampleResults(1);
   const faults = sample.faults.map((one, i) => (i === 1 ? { ...one, lostAcknowledged: 3 } : one));
   const found = summaryTable({ ...sample, faults });
@@ -95,7 +95,7 @@ describe("in a drawing", () => {
     }
   });
 
-  test("a scale of lengths begins at 0 and has round ticks", () => {
+  test("a linear scale begins at 0 and has round ticks", () => {
     const x = linear(8_300, { from: 0, to: 100 });
     expect(x.ticks).toEqual([0, 5_000, 10_000]);
     expect([x.at(0), x.at(5_000)]).toEqual([0, 50]);
@@ -110,21 +110,21 @@ describe("in a drawing", () => {
     expect(logarithmic([1, 1e9], { from: 0, to: 1 }).ticks).toHaveLength(10);
   });
 
-  test("names that would lie on each other move apart, the others stay", () => {
+  test("overlapping labels move apart, and other labels stay in place", () => {
     expect(apart([10, 100, 12], 16)).toEqual([3, 100, 19]);
     expect(apart([50, 50, 50], 10)).toEqual([40, 50, 60]);
     expect(apart([], 10)).toEqual([]);
   });
 });
 
-test("markup escapes what is put into it, once", () => {
+test("markup escapes interpolated values exactly once", () => {
   expect(markup`<a title="${'"&'}">${["<", markup`<b>${1 / 3}</b>`]}</a>`.text).toBe(
     '<a title="&quot;&amp;">&lt;<b>0.33</b></a>',
   );
   expect(() => markup`${NaN}`).toThrow("numbers on the page are finite");
 });
 
-/** Elements that are closed in another order than they were opened, or not at all. */
+/** Returns the elements that are closed out of order or not at all. */
 function unclosed(page: string): readonly string[] {
   const open: string[] = [];
   const wrong: string[] = [];

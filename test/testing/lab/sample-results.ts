@@ -1,4 +1,7 @@
-/** INVENTED results of a comparison, from a seed: shaped like real ones, for tests and for looking at the page. No figure here was measured. */
+/**
+ * INVENTED comparison results, generated from a seed and shaped like real results, for tests and for previewing the
+ * page. No figure here was measured.
+ */
 import {
   ARMS,
   type Arm,
@@ -56,7 +59,7 @@ interface Plan {
   readonly partitions: number | null;
   readonly without: string | null;
   readonly typical: (arm: Arm) => number | PhaseTimes | null;
-  /** How far rounds are apart, as a part of the value. */
+  /** The variation between rounds, as a fraction of the value. */
   readonly scatter: number;
 }
 
@@ -72,7 +75,7 @@ function measurement(plan: Plan, arm: Arm, round: number, random: SeededRandom):
   return [{ ...common, value, phases }];
 }
 
-/** About normal, with a deviation of 1. */
+/** Approximately normally distributed, with a standard deviation of 1. */
 function bell(random: SeededRandom): number {
   return Array.from({ length: 12 }, () => random.fraction()).reduce((sum, one) => sum + one, -6);
 }

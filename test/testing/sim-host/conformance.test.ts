@@ -1,4 +1,4 @@
-/** The suites that the Node making passes, on simulated time, each with a few seeds. */
+/** Runs the conformance suites of the Node World against the simulated World, each with a few seeds. */
 import { describeClock } from "../../platform/conformance/clock.js";
 import { describeDisk } from "../../platform/conformance/disk.js";
 import { describeLogger } from "../../platform/conformance/logger.js";

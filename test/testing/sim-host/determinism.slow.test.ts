@@ -1,4 +1,7 @@
-/** One seed gives one run: the same trace and the same disks, alone, after another seed has run in the process, and with lines for people. */
+/**
+ * A seed determines the trace and the disk contents, whether it runs alone, after another seed in the same process, or
+ * with text tracing.
+ */
 import { expect, test } from "vitest";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
@@ -6,7 +9,7 @@ import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 
 const NAMES = ["n1", "n2", "n3"];
 
-/** Little nodes that append, sync, talk to each other and start anew, while faults befall them. */
+/** Minimal nodes that append, sync, exchange messages and restart while faults are injected. */
 function swarm(seed: number, text: boolean): Simulation {
   const sim = new Simulation({ seed, text, logLevel: "debug" });
   const node = async (world: SimWorld, name: string) => {
@@ -100,24 +103,27 @@ async function outcome(
   return result;
 }
 
-test.each([1, 2, 3, 4, 5])("seed %i gives one run, alone, after another, and with text", async (seed) => {
-  const first = await outcome(seed);
-  const other = await outcome(seed + 100);
-  const again = await outcome(seed);
-  const told = await outcome(seed, true);
-  const facts = ({ trace, disks, events, bites }: typeof first) => ({ trace, disks, events, bites });
-  expect(facts(again)).toEqual(facts(first));
-  expect(facts(told)).toEqual(facts(first));
-  expect(other.trace).not.toBe(first.trace);
-  expect(other.disks).not.toBe(first.disks);
-  expect(first.events).toBeGreaterThan(2_000);
-  expect(told.sim.trace.lines().length).toBeGreaterThan(10);
-  expect(first.sim.trace.lines()).toEqual([]);
-  expect(first.sim.effects.size).toBeGreaterThan(6);
-  expect(first.sim.halts.filter((halt) => halt.cause !== undefined).map((halt) => String(halt.cause))).toEqual([]);
-});
+test.each([1, 2, 3, 4, 5])(
+  "seed %i gives the same run alone, after another seed, and with text tracing",
+  async (seed) => {
+    const first = await outcome(seed);
+    const other = await outcome(seed + 100);
+    const again = await outcome(seed);
+    const told = await outcome(seed, true);
+    const facts = ({ trace, disks, events, bites }: typeof first) => ({ trace, disks, events, bites });
+    expect(facts(again)).toEqual(facts(first));
+    expect(facts(told)).toEqual(facts(first));
+    expect(other.trace).not.toBe(first.trace);
+    expect(other.disks).not.toBe(first.disks);
+    expect(first.events).toBeGreaterThan(2_000);
+    expect(told.sim.trace.lines().length).toBeGreaterThan(10);
+    expect(first.sim.trace.lines()).toEqual([]);
+    expect(first.sim.effects.size).toBeGreaterThan(6);
+    expect(first.sim.halts.filter((halt) => halt.cause !== undefined).map((halt) => String(halt.cause))).toEqual([]);
+  },
+);
 
-test("two simulations at once do not touch each other", async () => {
+test("two concurrent simulations do not affect each other", async () => {
   const alone = [await outcome(1), await outcome(2)].map((one) => one.trace);
   const together = (await Promise.all([outcome(1), outcome(2)])).map((one) => one.trace);
   expect(together).toEqual(alone);

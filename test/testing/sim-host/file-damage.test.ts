@@ -1,4 +1,4 @@
-/** Permanent damage to single files of a simulated disk. */
+/** Permanent corruption of individual files on a simulated disk. */
 import { expect, test } from "vitest";
 import type { DiskFile } from "../../../src/platform/world/disk.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";

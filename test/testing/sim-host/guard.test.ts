@@ -1,4 +1,4 @@
-/** While a simulation runs, nobody reaches the real world. */
+/** While a simulation runs, no code can access the real environment. */
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
@@ -29,7 +29,7 @@ const REACHES: readonly (readonly [string, () => unknown])[] = [
   ["promisify(setTimeout)", () => promisify(setTimeout)(1)],
 ];
 
-test("the globals throw while a simulation runs, in an event and in the promises after it, and answer again afterwards", async () => {
+test("the globals throw during a simulation's events and their promises, and work again afterwards", async () => {
   const sim = new Simulation({ seed: 1 });
   const world = sim.machine("n1").start().world({ role: "broker" });
   const caught = new Map<string, unknown>();
@@ -62,7 +62,7 @@ test("the globals throw while a simulation runs, in an event and in the promises
   expect(Buffer.allocUnsafe(3)).toHaveLength(3);
 });
 
-test("what only computes is let through, and fresh memory looks the same each time", () => {
+test("pure functions are allowed, and newly allocated memory has deterministic content", () => {
   const lift = raiseGuard();
   try {
     expect(new Date(5).toISOString()).toBe("1970-01-01T00:00:00.005Z");
@@ -76,7 +76,7 @@ test("what only computes is let through, and fresh memory looks the same each ti
   }
 });
 
-test("a package is kept out as well", async () => {
+test("third-party packages are also blocked", async () => {
   const { Kafka } = await import("kafkajs");
   const sim = new Simulation({ seed: 1 });
   let failed: unknown = null;
@@ -90,7 +90,7 @@ test("a package is kept out as well", async () => {
   expect(String(failed)).toContain("was used while a simulation runs");
 });
 
-test("what was given back holds nothing of what it held", () => {
+test("a released buffer is overwritten", () => {
   const pool = new BufferPool({ keepMaxBytes: 8_192, largestBytes: 8_192 });
   const lift = raiseGuard();
   const [kept, gone] = [pool.take(4).fill(1), pool.take(4).fill(1)];

@@ -10,7 +10,7 @@
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 
-/** Longer than any intended wait of a test. */
+/** Longer than any intentional wait in a test. */
 const PATIENCE_MS = 600_000;
 
 interface Waiting {
@@ -28,10 +28,10 @@ export class LiveSimulation extends Simulation {
   constructor(options: Partial<SimulationOptions> = {}) {
     super({ seed: 1, guarded: false, ...options });
     this.#over = this.#go();
-    this.#over.catch(() => undefined); // `close` throws it
+    this.#over.catch(() => undefined); // `close` rethrows the error
   }
 
-  /** A World of a new process on that machine. */
+  /** Starts a new process on the machine and returns its World. */
   world(machine: string, role = "test"): SimWorld {
     return this.machine(machine).start().world({ role });
   }
@@ -65,12 +65,12 @@ export class LiveSimulation extends Simulation {
     return answer;
   }
 
-  /** Virtual time stands still until then: for real work, such as loading a module. */
+  /** Pauses virtual time until real work, such as loading a module, has finished. */
   holdUntil(work: Promise<unknown>): void {
     this.#holds.push(work);
   }
 
-  /** Ends all processes and the simulation. @throws errors that were not caught in it */
+  /** Ends all processes and the simulation. @throws any error that was uncaught in the simulation */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#over;

@@ -1,4 +1,6 @@
-/** What stages of tests in simulated time share: processes that log and end, and a test that waits until something holds. */
+/**
+ * Common base for test fixtures in simulated time: access to process logs and failures, and waiting for a condition.
+ */
 import { LiveSimulation } from "./live-simulation.js";
 
 const PATIENCE_MS = 60_000;
@@ -6,17 +8,16 @@ const PATIENCE_MS = 60_000;
 export class LiveStage {
   readonly sim: LiveSimulation;
 
-  /** @param seed of its own for each of two stages in a test, or they draw the same ids */
+  /** @param seed must differ between two stages in one test, or they generate the same ids */
   constructor(seed = 1) {
     this.sim = new LiveSimulation({ seed, text: true });
   }
 
-  /** What the processes have logged. */
   get lines(): readonly string[] {
     return this.sim.trace.lines().map(({ text }) => text);
   }
 
-  /** What has ended processes that the test had not ended. */
+  /** The errors that ended processes which the test did not stop. */
   get faults(): readonly unknown[] {
     return this.sim.halts.flatMap(({ cause }) => (cause === undefined ? [] : [cause]));
   }
@@ -32,7 +33,7 @@ export class LiveStage {
     }
   }
 
-  /** The state of its parts, for a failure's message. */
+  /** Describes the state of the stage's components, for failure messages. */
   describe(): readonly string[] {
     return [];
   }

@@ -1,4 +1,4 @@
-/** The simulator's making of the World: one machine, on which each World is a process of its own, as in the Node making. */
+/** The simulator's World factory: one machine, on which each World is a separate process, as with the Node factory. */
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import type { MakeMaking, Making } from "../../platform/conformance/making.js";
@@ -9,7 +9,9 @@ export interface SimMaking extends Making {
   readonly sim: Simulation;
 }
 
-/** The suites' own code draws and tells the time (fast-check does), so the globals are left alone. */
+/**
+ * The globals are not guarded, because the suites themselves use randomness and the real clock (through fast-check).
+ */
 export function simMaking(options: SimulationOptions): SimMaking {
   const sim = new Simulation({ guarded: false, ...options });
   let worlds = 0;
@@ -32,7 +34,10 @@ export const makeSim =
   () =>
     Promise.resolve(simMaking({ seed }));
 
-/** @param where the client's role: another machine, another process here, or the server's own process */
+/**
+ * @param where where the client runs: on another machine, in another process on this machine, or in the server's
+ * process
+ */
 export function simRpcMaking(
   seed: number,
   where: "another machine" | "another process" | "the same process",

@@ -12,7 +12,7 @@ function one(seed = 1) {
   return { sim, machine, process, world: process.world({ role: "broker" }) };
 }
 
-test("events leave the queue in order of time, and of planning within a moment, whatever comes between", () => {
+test("events are dequeued by time and then by scheduling order, regardless of other operations", () => {
   fc.assert(
     fc.property(
       fc.array(fc.option(fc.integer({ min: 0, max: 20 }), { nil: "pop" as const }), { maxLength: 200 }),
@@ -35,7 +35,7 @@ test("events leave the queue in order of time, and of planning within a moment, 
 });
 
 describe("threads", () => {
-  test("a busy thread makes its events wait, in their order, and nobody else's", async () => {
+  test("a busy thread delays its own events in order, and no other thread's events", async () => {
     const { sim, machine, process, world } = one();
     const controller = process.world({ role: "controller" });
     const seen: string[] = [];
@@ -53,7 +53,7 @@ describe("threads", () => {
     ]);
   });
 
-  test("what is due at the moment at which a thread is free comes after what has waited for it", async () => {
+  test("an event that is due as a thread becomes free runs after the events that were waiting", async () => {
     const { sim, machine, world } = one();
     const { thread } = world.life;
     const seen: number[] = [];
@@ -63,7 +63,7 @@ describe("threads", () => {
     expect(seen).toEqual([20, 30, 1015]);
   });
 
-  test("within a handler that takes its time the clock goes on, and what it plans comes after", async () => {
+  test("the clock advances within a slow handler, and the events that it schedules run after it", async () => {
     const { sim, machine, world } = one();
     machine.disk.fault({ callMs: 500 });
     const file = world.disk.open("f", { create: true });
@@ -80,7 +80,7 @@ describe("threads", () => {
     expect(sim.effects.get("call-slow")).toBeGreaterThan(0);
   });
 
-  test("a frozen machine does nothing, and then what it missed, late and in order", async () => {
+  test("a frozen machine runs nothing, and then runs its missed events late and in order", async () => {
     const { sim, machine, world } = one();
     const seen: string[] = [];
     for (const ms of [10, 20, 5000]) world.clock.after(ms, () => seen.push(`${ms} at ${Math.round(sim.nowMs)}`));
@@ -92,7 +92,7 @@ describe("threads", () => {
     expect(seen).toEqual(["10 at 1000", "20 at 1000", "5000 at 5000"]);
   });
 
-  test("a process that is killed while it stands still has a successor that runs", async () => {
+  test("the successor of a process that was killed while frozen runs normally", async () => {
     const { sim, machine } = one();
     machine.freeze();
     machine.crash();
@@ -103,7 +103,7 @@ describe("threads", () => {
     expect(fired).toBe(true);
   });
 
-  /** Vitest's own listener would fail this file. */
+  /** Removes Vitest's unhandledRejection listener during `run`, because it would fail this file. */
   async function unheard(run: () => Promise<unknown>): Promise<void> {
     const listeners = globalThis.process.listeners("unhandledRejection");
     globalThis.process.removeAllListeners("unhandledRejection");
@@ -114,7 +114,7 @@ describe("threads", () => {
     }
   }
 
-  test("a rejection that nobody owns ends the node in whose event it came, and no other", async () => {
+  test("an unhandled rejection ends only the node whose event caused it", async () => {
     const { sim, process, world } = one();
     const other = sim.machine("n2").start().world({ role: "broker" });
     const seen: unknown[] = [];
@@ -125,12 +125,12 @@ describe("threads", () => {
     expect(sim.halts[0]).toMatchObject({ machine: "n1", role: "broker", reason: "unhandled rejection" });
   });
 
-  test("code that is killed within its event may leave a rejection behind: it ends nothing more", async () => {
+  test("a rejection left by code that was killed during its event has no further effect", async () => {
     const { sim, machine, process, world } = one();
     const killed = () =>
       new Promise<void>((resolve) => {
         machine.crash();
-        world.clock.after(1, resolve); // throws: it has halted
+        world.clock.after(1, resolve); // throws because the process has halted
       });
     world.clock.after(5, () => void killed());
     await unheard(() => sim.run(100));
@@ -139,7 +139,7 @@ describe("threads", () => {
 });
 
 describe("clocks", () => {
-  test("no timer is early by its own clock, whatever the drift and whenever it changes", async () => {
+  test("no timer fires early by its own clock, however the drift changes", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ delayMs: fc.double({ min: 0, max: 5000, noNaN: true }), atMs: fc.nat(5000) }), {
@@ -176,7 +176,7 @@ describe("clocks", () => {
     );
   });
 
-  test("who waits again for what is left of a wait comes to its end, whatever rounding leaves", async () => {
+  test("repeatedly waiting for the remaining time terminates despite rounding", async () => {
     for (let seed = 1; seed <= 40; seed++) {
       const sim = new Simulation({ seed });
       const machine = sim.machine("n1");
@@ -196,7 +196,7 @@ describe("clocks", () => {
     }
   });
 
-  test("wall time jumps without monotonic time, and drifts with it", async () => {
+  test("wall time jumps independently of monotonic time, and drifts with it", async () => {
     const { sim, machine, world } = one();
     const [wallMs, nowMs] = [world.clock.wallMs(), world.clock.nowMs()];
     machine.jumpWall(-3_600_000);
@@ -211,7 +211,7 @@ describe("clocks", () => {
 });
 
 describe("runs", () => {
-  test("a run ends at its time, at its condition, or fails at its cap of events", async () => {
+  test("a run ends at its deadline or its condition, or fails at its event limit", async () => {
     const { sim, world } = one();
     let count = 0;
     const again = () => {
@@ -226,7 +226,7 @@ describe("runs", () => {
     await expect(sim.run(1e9, { maxEvents: 500 })).rejects.toThrow("more than 500 events");
   });
 
-  test("what is asked after each event sees all that the event caused, and may end the run", async () => {
+  test("the check after each event sees all of the event's effects, and may end the run", async () => {
     const { sim, world } = one();
     let settled = 0;
     let begun = 0;
@@ -249,8 +249,8 @@ describe("runs", () => {
   });
 });
 
-describe("draws", () => {
-  test("a fork depends on its name and the seed, and on nothing that was drawn", () => {
+describe("random numbers", () => {
+  test("a fork depends only on its name and the seed, not on earlier draws", () => {
     const [a, b] = [SeededRandom.from(5), SeededRandom.from(5)];
     for (let i = 0; i < 10; i++) a.next();
     a.fork("other").next();
@@ -261,7 +261,7 @@ describe("draws", () => {
     expect(draws(b.fork("x").fork("y"))).not.toEqual(draws(b.fork("y").fork("x")));
   });
 
-  test("draws spread evenly, and latencies lie around what is usual", () => {
+  test("draws are uniform, and latencies cluster around their typical value", () => {
     const seeded = SeededRandom.from("spread");
     const counts = new Array<number>(16).fill(0);
     for (let i = 0; i < 16_000; i++) {

@@ -1,4 +1,4 @@
-/** What crashes leave on a simulated disk, and its faults. */
+/** The state of a simulated disk after crashes, and its faults. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
@@ -26,7 +26,7 @@ async function faultOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe("a loss of power", () => {
+describe("a power loss", () => {
   const act = fc.oneof(
     fc.record({
       kind: fc.constant("write" as const),
@@ -42,14 +42,15 @@ describe("a loss of power", () => {
     }),
   );
 
-  test("keeps what was synced; of each page written since, the old, the new, or a beginning of the new up to a sector", async () => {
+  test("keeps synced data, and leaves each unsynced page old, new or torn at a sector boundary", async () => {
     const ends = new Set<string>();
     await fc.assert(
       fc.asyncProperty(fc.nat(1e6), fc.array(act, { minLength: 1, maxLength: 14 }), async (seed, acts) => {
         const { sim, machine, start } = made(seed);
         const world = start();
         const file = world.disk.open("f", { create: true });
-        let versions: Uint8Array[] = [new Uint8Array(0)]; // contents since the last sync, that one first
+        // every version of the content since the last sync, starting with the synced version
+        let versions: Uint8Array[] = [new Uint8Array(0)];
         let value = 0;
         await sim.drive(async () => {
           await world.disk.syncDirectory(".");
@@ -80,7 +81,8 @@ describe("a loss of power", () => {
         for (let from = 0; from < left.length; from += PAGE) {
           const page = left.subarray(from, from + PAGE);
           const pageOf = (bytes: Uint8Array) =>
-            Buffer.concat([bytes.subarray(from, from + page.length), Buffer.alloc(PAGE)]).subarray(0, page.length); // beyond the end: zeros
+            // pad with zeros beyond the end
+            Buffer.concat([bytes.subarray(from, from + page.length), Buffer.alloc(PAGE)]).subarray(0, page.length);
           const [was, is] = [pageOf(old), pageOf(newest)];
           const cuts = Array.from({ length: PAGE / SECTOR + 1 }, (_, i) => i * SECTOR);
           const cut = cuts.findLast((at) => Buffer.concat([is.subarray(0, at), was.subarray(at)]).equals(page));
@@ -95,7 +97,7 @@ describe("a loss of power", () => {
   });
 
   test.each(["any", "journal"] as const)(
-    "keeps names that were synced, and a renaming whole or not at all (%s)",
+    "keeps synced directory entries, and applies a rename atomically (%s)",
     async (names) => {
       const seen = new Set<string>();
       for (let seed = 0; seed < 60; seed++) {
@@ -125,12 +127,13 @@ describe("a loss of power", () => {
         });
         sim.end();
       }
-      // A journal loses the newest; without one, any of the three may be lost: created, renamed, removed.
+      // With a journal, only the newest operations are lost. Without one, each of the create, rename and remove may be
+      // lost independently.
       expect(seen.size).toBe(names === "journal" ? 4 : 8);
     },
   );
 
-  test("an atomic replacement leaves the old content or the new, at whichever call of it power fails or the process is killed", async () => {
+  test("an atomic replacement leaves the old or the new content after a power loss or kill at any call", async () => {
     const seen = new Set<string>();
     for (const how of ["power", "kill"] as const) {
       for (let calls = 1; calls <= 16; calls++) {
@@ -150,7 +153,7 @@ describe("a loss of power", () => {
               ),
           );
           await sim.run(sim.nowMs + 1000);
-          machine.powerLoss(); // also after a kill: what was promised must be there without the page cache
+          machine.powerLoss(); // even after a kill, the durable content must not depend on the page cache
           const left = machine.disk.durable("/data/state");
           expect([state(1), state(2)].some((one) => Buffer.compare(one, left ?? new Uint8Array(0)) === 0)).toBe(true);
           if (promised) expect(left?.[0]).toBe(2);
@@ -184,7 +187,7 @@ describe("a loss of power", () => {
 });
 
 describe("a kill", () => {
-  test("keeps the page cache, and of the write that it interrupts any beginning", async () => {
+  test("keeps the page cache, and any prefix of the interrupted write", async () => {
     const lengths = new Set<number>();
     for (let seed = 0; seed < 40; seed++) {
       const { sim, machine, start } = made(seed);
@@ -204,7 +207,7 @@ describe("a kill", () => {
     expect(lengths.size).toBeGreaterThan(5);
   });
 
-  test("strikes at each call in turn, at both ends of an awaited one", async () => {
+  test("can occur at each call, and at both the start and the end of an asynchronous call", async () => {
     const reached: string[] = [];
     for (let calls = 1; calls <= 6; calls++) {
       const { sim, machine, start } = made(1);
@@ -239,7 +242,7 @@ describe("a kill", () => {
 });
 
 describe("faults of a disk", () => {
-  test("a failed sync forgets its pages while later ones say ok: the cache has them, the disk never will", async () => {
+  test("a failed sync never persists its pages, although they stay cached and later syncs succeed", async () => {
     const { sim, machine, start } = made(1);
     const world = start();
     await sim.drive(async () => {
@@ -258,7 +261,7 @@ describe("faults of a disk", () => {
     expect(sim.effects.get("sync-failed")).toBe(1);
   });
 
-  test("a lying disk says ok and has nothing without power", async () => {
+  test("a lying disk reports successful syncs but loses the data on power loss", async () => {
     const { sim, machine, start } = made(1);
     const world = start();
     await sim.drive(async () => {
@@ -273,7 +276,7 @@ describe("faults of a disk", () => {
     expect(sim.effects.get("sync-lied")).toBe(1);
   });
 
-  test("a full disk takes no more bytes, and what lies there can still be overwritten and removed", async () => {
+  test("a full disk rejects new bytes, but existing data can be overwritten and removed", async () => {
     const { sim, start, machine } = made(1);
     const small = sim.machine("n2", { disk: { capacityBytes: 10_000 } });
     const world = small.start().world({ role: "broker" });
@@ -281,7 +284,7 @@ describe("faults of a disk", () => {
       const file = world.disk.open("f", { create: true });
       file.writeAt(0, [filled(9_000, 1)]);
       expect(() => file.writeAt(9_000, [filled(2_000, 1)])).toThrow("full");
-      expect(file.size()).toBe(10_000); // as far as there was room
+      expect(file.size()).toBe(10_000); // the write was applied up to the capacity
       file.writeAt(8_000, [filled(1_000, 2)]);
       expect(await world.disk.freeBytes(".")).toBe(0);
       file.truncate(1_000);
@@ -296,7 +299,7 @@ describe("faults of a disk", () => {
     expect(sim.effects.get("disk-full")).toBe(2);
   });
 
-  test("handles that nobody needs are told apart: a second one, or one on a file without a name", async () => {
+  test("duplicate handles and handles of unlinked files are counted as spare", async () => {
     const { sim, start } = made(1);
     const world = start();
     await sim.drive(async () => {
@@ -312,7 +315,7 @@ describe("faults of a disk", () => {
     });
   });
 
-  test("what Windows would not rename is refused: a folder with an open file, and a name that an open file has", async () => {
+  test("as on Windows, a directory with an open file cannot be renamed, nor an open file replaced", async () => {
     const { sim, start } = made(1);
     const { disk } = start();
     await sim.drive(async () => {
@@ -327,7 +330,7 @@ describe("faults of a disk", () => {
     });
   });
 
-  test("a stalled disk answers when it is well again, and its node lives meanwhile", async () => {
+  test("a stalled disk responds once it recovers, and its node keeps running meanwhile", async () => {
     const { sim, machine, start } = made(1);
     const world = start();
     const file = world.disk.open("f", { create: true });
@@ -346,7 +349,7 @@ describe("faults of a disk", () => {
     expect(world.inspect().pending).toBe(0);
   });
 
-  test("what a slow disk has begun ends within 10 s: what takes longer is a stall, which ends with its fault", async () => {
+  test("an operation on a slow disk completes within 10 s, because longer delays are modeled as stalls", async () => {
     const { sim, machine, start } = made(1);
     const world = start();
     const file = world.disk.open("f", { create: true });

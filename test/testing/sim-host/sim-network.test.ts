@@ -1,4 +1,4 @@
-/** Faults of the network: what connections and streams see when machines die and links do not carry. */
+/** Network faults: what connections and streams observe when machines die and links fail. */
 import { describe, expect, test } from "vitest";
 import type { Connection, ConnectionEnd } from "../../../src/platform/world/network.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
@@ -61,7 +61,7 @@ async function dialEnd(made: ReturnType<typeof pair>, timeoutMs = 1000): Promise
 }
 
 describe("a machine that dies", () => {
-  test("killed: peers hear of a reset at once, dials are refused, and what it had sent still comes or is cut off, never garbled", async () => {
+  test("killed: peers get a reset, connects are refused, and sent data arrives intact or truncated", async () => {
     let came = 0;
     for (let seed = 0; seed < 20; seed++) {
       const made = await connected(seed);
@@ -78,7 +78,7 @@ describe("a machine that dies", () => {
     expect(came).toBeGreaterThan(0);
   });
 
-  test("without power: silence, dials time out; back again it answers the next bytes with a reset", async () => {
+  test("without power: connects time out, and after the restart it answers data with a reset", async () => {
     const made = await connected();
     const { sim, b, client } = made;
     b.powerLoss();
@@ -94,7 +94,7 @@ describe("a machine that dies", () => {
     expect(await dialEnd(made)).toBe("refused");
   });
 
-  test("drops a connection while bytes are on their way to it: their sender is told of a reset, whether or not it sends more", async () => {
+  test("drops a connection with bytes in flight: the sender gets a reset even if it sends no more", async () => {
     for (let seed = 0; seed < 20; seed++) {
       const { sim, client, server } = await connected(seed);
       sim.at(sim.nowMs, () => {
@@ -108,7 +108,7 @@ describe("a machine that dies", () => {
     }
   });
 
-  test("frozen as a process: the kernel takes dials and bytes, and all of it is there when it goes on", async () => {
+  test("with a frozen process: the kernel accepts connections and data, which are delivered on resume", async () => {
     const made = await connected();
     const { sim, b, client, server, accepted } = made;
     b.freeze("process");
@@ -121,7 +121,7 @@ describe("a machine that dies", () => {
     expect([server.text, accepted.length, client.end]).toEqual(["hello", 2, null]);
   });
 
-  test("frozen as a whole: dials time out, and connections go on afterwards", async () => {
+  test("frozen entirely: connects time out, and existing connections continue afterwards", async () => {
     const made = await connected();
     const { sim, b, client, server } = made;
     b.freeze("machine");
@@ -133,7 +133,7 @@ describe("a machine that dies", () => {
   });
 });
 
-test("a listener that is closed takes no dial that waits for its thread", async () => {
+test("a closed listener does not accept a connection that was waiting for its thread", async () => {
   const { sim, b, near, far } = pair();
   let accepted = 0;
   const listener = await sim.drive(() => far.network.listen({ host: "", port: 9092 }, () => accepted++));
@@ -151,7 +151,7 @@ test("a listener that is closed takes no dial that waits for its thread", async 
   expect([accepted, end, near.inspect().connections, far.inspect().listeners]).toEqual([0, "reset", 0, 0]);
 });
 
-test("a link that flaps for long leaves nothing behind, and an idle connection alive", async () => {
+test("a link that flaps for a long time leaks nothing and keeps an idle connection alive", async () => {
   const { sim, client, server } = await connected();
   for (let i = 0; i < 5_000; i++)
     sim.at(sim.nowMs + 100 * i, () => sim.network.fault(["a"], ["b"], { state: i % 2 === 0 ? "black-hole" : "up" }));
@@ -167,7 +167,7 @@ test("a link that flaps for long leaves nothing behind, and an idle connection a
 
 describe("a link", () => {
   test.each(["stalled", "black-hole"] as const)(
-    "that is %s keeps bytes back one way, in order, and lets the others through",
+    "that is %s holds bytes in one direction, in order, and passes the other direction",
     async (state) => {
       const made = await connected();
       const { sim, a, client, server } = made;
@@ -187,7 +187,7 @@ describe("a link", () => {
     },
   );
 
-  test("that goes down keeps back what is on its way", async () => {
+  test("that goes down holds the bytes in flight", async () => {
     const { sim, client, server } = await connected();
     sim.at(sim.nowMs, () => {
       sim.network.link("a", "b").fault({ slowness: 50 });
@@ -201,7 +201,7 @@ describe("a link", () => {
     expect(server.text).toBe("on its way");
   });
 
-  test("that is a black hole for long ends connections with something in flight, on the sender's side", async () => {
+  test("that stays a black hole ends connections with data in flight, on the sender's side", async () => {
     const { sim, client, server } = await connected();
     sim.network.fault(["a"], ["b"], { state: "black-hole" });
     sim.at(sim.nowMs, () => send(client, "lost"));
@@ -209,7 +209,7 @@ describe("a link", () => {
     expect([client.end, server.end]).toEqual(["timed-out", null]);
   });
 
-  test("ends idle connections too, at whatever moment it went down", async () => {
+  test("also ends idle connections, regardless of when it went down", async () => {
     for (let seed = 0; seed < 40; seed++) {
       const { sim, client } = await connected(seed);
       sim.at(sim.nowMs + seed * 1_000.1, () => sim.network.fault(["a"], ["b"], { state: "black-hole" }));
@@ -231,7 +231,7 @@ describe("a link", () => {
     expect(server.end).toBe("reset");
   });
 
-  test("refuses dials although somebody listens: false proof of death", async () => {
+  test("refuses connections to a live listener, which falsely suggests that the process is dead", async () => {
     const made = await connected();
     made.sim.network.fault(["a"], ["b"], { refuses: true }, "there");
     expect(await dialEnd(made)).toBe("refused");
@@ -240,7 +240,7 @@ describe("a link", () => {
     expect(made.sim.effects.get("dial-refused")).toBe(1);
   });
 
-  test("breaks: a reset for both, or half-open for one", async () => {
+  test("breaks a connection with a reset on both sides, or leaves it half-open on one side", async () => {
     const both = await connected();
     expect(both.sim.network.breakConnections(["a", "b"], "reset")).toBe(1);
     await both.sim.run(both.sim.nowMs + 10);
@@ -257,7 +257,7 @@ describe("a link", () => {
     expect([half.server.end, half.client.text]).toEqual(["timed-out", ""]);
   });
 
-  test("may bring bytes of a dead connection after its successor's", async () => {
+  test("may deliver a dead connection's bytes after those of its successor", async () => {
     let overtaken = 0;
     for (let seed = 0; seed < 40; seed++) {
       const { sim, near, far, client, server } = await connected(seed);
@@ -285,8 +285,8 @@ describe("a link", () => {
   });
 });
 
-describe("lent buffers", () => {
-  test("who keeps a chunk finds it overwritten; who touches written bytes before their release sends something else", async () => {
+describe("borrowed buffers", () => {
+  test("a retained chunk is overwritten, and modifying bytes before their release changes what is sent", async () => {
     const { sim, client, server } = await connected();
     const kept: Uint8Array[] = [];
     server.connection.onData((chunk) => void kept.push(chunk));
@@ -308,7 +308,7 @@ describe("lent buffers", () => {
     expect(Buffer.concat(copies).toString()).toBe("xxxxxxxx");
   });
 
-  test("bytes come in chunks of any size", async () => {
+  test("bytes arrive in chunks of any size", async () => {
     const sizes = new Set<number>();
     const { sim, client, server } = await connected();
     server.connection.onData((chunk) => void sizes.add(chunk.length));
@@ -354,7 +354,7 @@ describe("rpc streams", () => {
     ["frozen", "timed-out", 12_000],
     ["cut off", "timed-out", 12_000],
     ["cut off one way", "timed-out", 12_000],
-  ] as const)("to a node that is %s end as %s in time, without a word sent", async (what, end, withinMs) => {
+  ] as const)("to a node that is %s end as %s in time, even when idle", async (what, end, withinMs) => {
     const { sim, b, client, dial } = await open();
     const beganMs = sim.nowMs;
     if (what === "killed") b.crash();
@@ -368,7 +368,7 @@ describe("rpc streams", () => {
     expect(again.end).toBe(what === "killed" ? "refused" : "timed-out");
   });
 
-  test("outlive a short cut", async () => {
+  test("survive a short network partition", async () => {
     const { sim, client, served } = await open();
     sim.network.fault(["a"], ["b"], { state: "black-hole" });
     client.stream.send(new Uint8Array(5));
@@ -377,7 +377,7 @@ describe("rpc streams", () => {
     expect([client.end, served[0]?.messages, served[0]?.end]).toEqual([null, 2, null]);
   });
 
-  test("find out that the node behind them is another one", async () => {
+  test("are reset when the peer node has restarted", async () => {
     const { sim, b, client } = await open();
     b.powerLoss();
     sim.at(sim.nowMs + 1_000, () => void b.start({ rpcPort: 9093 }));
@@ -386,7 +386,7 @@ describe("rpc streams", () => {
   });
 });
 
-test("after everything has healed and closed, nothing is left open", async () => {
+test("no resource stays open after all faults have healed and all connections have closed", async () => {
   const { sim, a, b, client, server, near, far } = await connected();
   a.links(["b"], { state: "black-hole" });
   send(client, "x");
@@ -409,7 +409,7 @@ test("after everything has healed and closed, nothing is left open", async () =>
   expect([a.processes.size, b.processes.size]).toEqual([1, 1]);
 });
 
-test("what is asked for in TLS does not pass in the clear", async () => {
+test("a connection that requires TLS never falls back to plaintext", async () => {
   const { sim, near, far } = pair();
   const identity = {
     current: () => ({ own: null, authorities: null }),

@@ -1,10 +1,10 @@
-/** What belongs to a World as a whole: work that leaves the thread, halts, and watching from outside. */
+/** Behavior of the World as a whole: offloaded jobs, halts and external observation. */
 import { expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
 import type { Sent } from "../../../src/testing/sim-host/socket.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
-test("a job runs later, on its own copy of the input, and its error comes back", async () => {
+test("a job runs later on its own copy of the input, and its error is returned", async () => {
   const sim = new Simulation({ seed: 1, guarded: false });
   const jobs = {
     double: (input: Uint8Array, { times }: { readonly [name: string]: unknown }) =>
@@ -27,7 +27,7 @@ test("a job runs later, on its own copy of the input, and its error comes back",
   expect(world.inspect().pending).toBe(0);
 });
 
-test("the end of one role is the end of its process, unless they live apart", () => {
+test("halting one role ends its process, unless the roles are configured to end separately", () => {
   const sim = new Simulation({ seed: 1 });
   const together = sim.machine("n1").start();
   const [broker, controller] = [together.world({ role: "broker" }), together.world({ role: "controller" })];
@@ -46,7 +46,7 @@ test("the end of one role is the end of its process, unless they live apart", ()
   ]);
 });
 
-test("no two machines, roles or incarnations draw the same", () => {
+test("no two machines, roles or incarnations get the same random numbers", () => {
   const sim = new Simulation({ seed: 1 });
   const seen = new Set<string>();
   for (const name of ["n1", "n2"]) {
@@ -59,7 +59,7 @@ test("no two machines, roles or incarnations draw the same", () => {
   expect(seen.size).toBe(12);
 });
 
-test("the wires can be watched, and a message held back with all behind it", async () => {
+test("network traffic can be observed, and holding a message also holds all later messages", async () => {
   const sim = new Simulation({ seed: 1, guarded: false });
   const server = sim.machine("n1").start({ rpcPort: 9093 }).world({ role: "server" });
   const client = sim.machine("n2").start().world({ role: "client" });
@@ -91,7 +91,7 @@ test("the wires can be watched, and a message held back with all behind it", asy
   );
 });
 
-test("what is durable is told apart from what is only written, and its changes are counted", async () => {
+test("durable data is distinguished from unsynced data, and its changes are counted", async () => {
   const sim = new Simulation({ seed: 1, guarded: false });
   const { disk } = sim.machine("n1");
   const world = sim.machine("n1").start().world({ role: "broker" });

@@ -1,4 +1,4 @@
-/** Folders of a simulated disk that are file systems of their own. */
+/** Directories of a simulated disk that are separate file systems. */
 import { expect, test } from "vitest";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
@@ -14,7 +14,7 @@ function made() {
   return { sim, machine, disk, write };
 }
 
-test("each has its own room, which another program can take and return", async () => {
+test("each volume has its own capacity, which another program can consume and release", async () => {
   const { sim, machine, disk, write } = made();
   await sim.drive(async () => {
     write("/a/f", 4_000).close();
@@ -31,7 +31,7 @@ test("each has its own room, which another program can take and return", async (
   });
 });
 
-test("a sync on one makes no name on another durable, and nothing is renamed across", async () => {
+test("a sync does not persist another volume's entries, and renames cannot cross volumes", async () => {
   const { sim, machine, disk, write } = made();
   await sim.drive(async () => {
     write("/a/f", 1).close();
@@ -44,7 +44,7 @@ test("a sync on one makes no name on another durable, and nothing is renamed acr
   expect(machine.disk.volume("/a").freeBytes).toBe(10_000);
 });
 
-test("one fails alone, and an empty one takes its place", async () => {
+test("a volume fails independently and can be replaced by an empty volume", async () => {
   const { sim, machine, disk, write } = made();
   await sim.drive(async () => {
     const old = write("/a/f", 10);

@@ -1,11 +1,11 @@
-/** The production roles, unchanged, on simulated machines: they found a cluster, and come back from losses of power. */
+/** The unmodified production roles on simulated machines bootstrap a cluster and recover from power losses. */
 import { expect, test } from "vitest";
 import { initCodecs } from "../../../src/protocol/records/compression-codecs.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
 
 test.each([1, 2, 3])(
-  "a cluster is founded, lives through the loss of power of one and of all, and ends as the seed says, seed %i",
+  "a cluster bootstraps, survives power loss on one and on all nodes, and is deterministic, seed %i",
   async (seed) => {
     await initCodecs();
     const life = async () => {

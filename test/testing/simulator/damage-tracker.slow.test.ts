@@ -1,4 +1,4 @@
-/** What is known of damaged disks. What may be damaged is seen in whole runs. */
+/** Tracking of corrupt disks. The limits on what may be corrupted are tested in full runs. */
 import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { InvariantError } from "../../../src/platform/base/assert.js";
@@ -9,20 +9,21 @@ import { lineage } from "../../../src/testing/simulator/invariants/partition-log
 import { DiskFault } from "../../../src/platform/world/disk.js";
 import { Stage } from "./invariants/staging.js";
 
-test("a node counts as damaged when whoever watches its disk is told of the first flipped bit", () => {
+test("a node already counts as corrupt when its disk's observer is notified of the first flipped bit", () => {
   const stage = new Stage(lineage);
   const path = stage.append(2, [{ offset: 0 }]);
   const { sim, cluster } = stage.run;
   const damage = new CorruptionTracker(sim, cluster);
   const told: boolean[] = [];
-  sim.scheduler.observer = { invalidated: () => void told.push(damage.isCorrupt(2)) } as unknown as Observer; // nothing else happens to the disk
+  // the test triggers no other observer method
+  sim.scheduler.observer = { invalidated: () => void told.push(damage.isCorrupt(2)) } as unknown as Observer;
   expect(damage.flip(2, path, 1_000_000, 3)).toBe(false);
   expect(damage.isCorrupt(2)).toBe(false);
   expect(damage.flip(2, path, 20, 3)).toBe(true);
   expect(told).toEqual([true]);
 });
 
-test("a flipped bit is still there after its file was renamed", () => {
+test("a flipped bit is still tracked after its file is renamed", () => {
   const stage = new Stage(lineage);
   const path = stage.append(2, [{ offset: 0 }]);
   const { sim, cluster } = stage.run;
@@ -69,7 +70,7 @@ test.each([
   expect(damage.lacks(2)).toBe(remains ? `byte 1 of /disk2/${to} of node 2 is still flipped` : "node 2 does not run");
 });
 
-test("a failing disk explains why a process ended, and never a slip of the code", () => {
+test("a failing disk excuses a process exit on a disk error, but never on a programming error", () => {
   const { sim, cluster } = new Stage(lineage).run;
   const damage = new CorruptionTracker(sim, cluster);
   const fault = new DiskFault("failed", "/data/x", "input/output error");
@@ -81,7 +82,7 @@ test("a failing disk explains why a process ended, and never a slip of the code"
     expect(damage.explainsFailure(2, slip)).toBe(false);
 });
 
-test("a voter that is removed on request counts with the damaged: both together leave a majority", () => {
+test("removed and corrupt voters are counted together, and must leave a majority", () => {
   const { sim } = new Stage(lineage).run;
   const quorum = (id: number) => ({
     nodeId: id,

@@ -1,4 +1,4 @@
-/** What only some seeds get: racks, share groups, and skewed clocks. */
+/** Features that only some seeds enable: racks, share groups and skewed clocks. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -11,7 +11,7 @@ import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import { payload } from "../../../src/testing/simulator/workload/payload.js";
 import { acknowledgementBatches, acquiredIn } from "../../../src/testing/simulator/workload/share-session.js";
 
-test("extras add to a plan, and most seeds keep theirs", () => {
+test("extras only add to a plan, and most seeds keep their original plan", () => {
   let kept = 0;
   for (let seed = 1; seed <= 50; seed++) {
     const plain = drawPlan(seed, { extras: [] });
@@ -39,7 +39,7 @@ test("about a third of the Raft plans are tiered, and the others are unchanged",
   expect(drawPlan(1, { faults: ["bucket-down"] }).bucket).toBeDefined();
 });
 
-test("skewed clocks are almost 15 % apart for as long as there are faults", () => {
+test("skewed clocks differ by almost 15 % throughout the fault phase", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const plan = drawPlan(seed, { extras: ["skewed-clocks"] });
     const drifts = plan.faults.filter(({ kind }) => kind === "clock-drift");
@@ -62,7 +62,7 @@ test.each([
     ],
   ],
 ])(
-  "the plan of the mutants of %s passes without them, and gets where it should",
+  "the plan for the mutants of %s passes on unmutated code and reaches its coverage points",
   async (name, points) => {
     const plan = readPlan(readFileSync(join(__dirname, `../../harness/mutants/plans/${name}.json`), "utf8"));
     const { violations, sometimes } = await runPlan(plan, PARTS);
@@ -72,7 +72,7 @@ test.each([
   120_000,
 );
 
-test("a member takes the acquired offsets of a batch, and those without a record as gaps", () => {
+test("a member receives a batch's acquired offsets, and treats offsets without a record as gaps", () => {
   const values = [0, 1, 2].map((counter) => ({ key: null, value: payload(valueOf(1, counter), 20), timestamp: 1 }));
   const records = buildBatch(values, { baseOffset: 10, leaderEpoch: 0 });
   const range = { firstOffset: 12n, lastOffset: 13n, deliveryCount: 2 };
@@ -86,7 +86,7 @@ test("a member takes the acquired offsets of a batch, and those without a record
   expect(acquiredIn({ records, acquiredRecords: [range, range] }).damage).toContain("offset 12");
 });
 
-test("acknowledgements leave out abandoned records, and have one type where they can", () => {
+test("acknowledgements omit abandoned records, and use a single type where possible", () => {
   const batches = acknowledgementBatches([
     { offset: 1, acknowledgeType: "accept" },
     { offset: 2, acknowledgeType: "accept" },

@@ -27,7 +27,7 @@ const isolated = (node: number, atMs: number, forMs: number): FaultPlan => ({
   with: { state: "black-hole" },
 });
 
-test("a fault that outlasts the time of faults stays until it is ended", async () => {
+test("a fault that outlasts the fault phase stays active until it is ended", async () => {
   const { sim, dealing } = dealt(isolated(1, 100, 200), isolated(2, 100, 1_000), isolated(3, 900, 10));
   const cut = () => ["n1", "n2"].map((name) => sim.network.link(name, "n3").faults.state);
   sim.at(200, () => expect(cut()).toEqual(["black-hole", "black-hole"]));
@@ -55,7 +55,7 @@ test("a fault counts only if it took effect at one of its own nodes", async () =
   expect(other.dealing.overlapped).toBe(true);
 });
 
-test("one sync fails once, whatever else befalls the disk", () => {
+test("a one-time sync failure occurs only once, regardless of other disk faults", () => {
   const { sim, activeFaults } = dealt();
   const { disk } = sim.machine("n1");
   activeFaults.disk(1, { syncs: "fail-once" });
@@ -67,7 +67,7 @@ test("one sync fails once, whatever else befalls the disk", () => {
   expect(disk.syncOutcome()).toBe("ok");
 });
 
-test("a fault outside of the core ends with those of the core if it would yet kill the controller", async () => {
+test("a fault outside the core ends with the core's faults if it would later kill the controller", async () => {
   const quiet = isolated(1, 100, 5_000);
   const { sim, dealing } = dealt(quiet, { ...isolated(2, 100, 5_000), with: { ...quiet.with, leaderFalls: true } });
   const cut = () => ["n1", "n2"].map((name) => sim.network.link(name, "n3").faults.state);

@@ -1,4 +1,4 @@
-/** The limits of the faults that damage files: they go as far as the guarantee does, and no further. */
+/** Faults that corrupt files must reach the limit of the durability guarantee, but not exceed it. */
 import { expect, test } from "vitest";
 import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import { drawNarrowPlan } from "../../../src/testing/simulator/plan/narrow-fault-profiles.js";
@@ -9,7 +9,7 @@ import type { Run } from "../../../src/testing/simulator/run-types.js";
 
 const DAMAGE_MS = 8_000;
 
-/** Kills all nodes, damages as many files as possible, and reads the disks before any node restarts. */
+/** Kills all nodes, corrupts as many files as possible, and reads the disks before any node restarts. */
 async function afterDamage(configs: Plan["settings"], parameters: FaultPlan["with"]) {
   const base = drawNarrowPlan("1", "late-heartbeat");
   const fault = { kind: "file-removed", atMs: DAMAGE_MS, forMs: 1_000, nodes: [1, 2, 3] };
@@ -38,17 +38,17 @@ test("several replicas lose the same batch, but never the last one that has it",
   expect(await afterDamage({}, { file: "closed" })).toEqual({ damaged: 2, fewestCopies: 1 });
 });
 
-test("all replicas may be damaged in different batches", async () => {
+test("all replicas may be corrupted in different batches", async () => {
   expect(await afterDamage({}, { file: "closed", count: 2 })).toMatchObject({ damaged: 3 });
 });
 
-test("one replica of a compacted log stays whole", async () => {
+test("one replica of a compacted log stays intact", async () => {
   expect(await afterDamage({ "cleanup.policy": "compact" }, { file: "closed", count: 2 })).toMatchObject({
     damaged: 2,
   });
 });
 
-test("only one replica has a damaged tail, and none if a single replica may commit records", async () => {
+test("only one replica has a corrupt tail, and none if a single replica may commit records", async () => {
   expect(await afterDamage({}, { file: "newest", count: 1 })).toMatchObject({ damaged: 1 });
   expect(await afterDamage({ "min.insync.replicas": "1" }, { file: "newest", count: 1 })).toMatchObject({ damaged: 0 });
 });

@@ -1,4 +1,4 @@
-/** Plans that failed once, played with the real clients and all invariants. Each is red when its fix is reverted. */
+/** Plans that once failed, replayed with the real clients and all invariants. Each fails if its fix is reverted. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 
 const kept = (name: string) => JSON.parse(readFileSync(join(__dirname, "plans", `${name}.json`), "utf8")) as Plan;
 
-test("segments of one log leave the disk oldest first, also when a removal is slow and the next one begins", async () => {
+test("a log's segments are deleted oldest first, even if a slow deletion overlaps the next one", async () => {
   const plan = kept("segments-removed-out-of-order");
   const short: Plan = {
     ...plan,
@@ -16,7 +16,7 @@ test("segments of one log leave the disk oldest first, also when a removal is sl
     faults: plan.faults.filter((fault) => fault.atMs < 25_000),
   };
   expect((await runPlan(short, PARTS)).violations).toEqual([]);
-}, 180_000); // its followers fetch 2 KiB at a time, which takes 20 s of a processor
+}, 180_000); // the plan's followers fetch 2 KiB at a time, which takes 20 s of CPU time
 
 test.each([
   [
@@ -73,7 +73,7 @@ test.each([
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });
 
-test("a disk that is lost during a power loss of the others is replaced, unless it has the last complete copy", async () => {
+test("a disk lost while the other nodes lack power is replaced, unless it has the last complete copy", async () => {
   const plan = kept("disk-lost-during-a-power-loss");
   expect((await runPlan(plan, PARTS)).violations).toEqual([]);
 

@@ -1,4 +1,4 @@
-/** Which batches of another replica allow a fault to damage a batch. */
+/** When another replica's batch counts as a copy, so that a fault may corrupt the original. */
 import { expect, test, vi } from "vitest";
 import { encodeCheckpoint } from "../../../src/broker/log/directory/checkpoint-file.js";
 import type { MetadataImage, PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";

@@ -1,4 +1,7 @@
-/** When the simulated operator gives up a partition whose only eligible replica, on broker 3, was on a lost disk. */
+/**
+ * When the simulated operator accepts data loss for a partition whose only eligible replica, on broker 3, was on a lost
+ * disk.
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { RepairOperator } from "../../../src/testing/simulator/faults/repair-operator.js";
 import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
@@ -37,7 +40,7 @@ async function outage(minIsr: number, records: number) {
   return { stage, start, operate };
 }
 
-test("a partition is given up if the other eligible replica never created its log", async () => {
+test("the operator accepts the loss if the other eligible replica never created its log", async () => {
   const { stage, start, operate } = await outage(2, 0);
   const disk = stage.cluster.node(1).machine.disk.tree.find("/b");
   expect(disk?.kind === "directory" && disk.entries.delete("t-0")).toBe(true);
@@ -45,7 +48,7 @@ test("a partition is given up if the other eligible replica never created its lo
   expect(await operate()).toBe(3);
 });
 
-test("a partition is not given up if an intact replica with records has reported a loss", async () => {
+test("the operator does not accept the loss if an intact replica with records has reported a loss", async () => {
   const { stage, start, operate } = await outage(2, 10);
   await start(1, 3);
   await stage.until("broker 1 leads", () => stage.leaderOf("t", 0) === 1);

@@ -26,7 +26,7 @@ import { errorCode } from "../../../src/protocol/wire/errors.js";
 
 type Done = "ok" | "fail" | "info";
 
-/** Tells a history in few words; time moves on by a millisecond with each. */
+/** A compact history builder. Each call advances the time by one millisecond. */
 class Tale {
   readonly violations: string[] = [];
   readonly points: string[] = [];
@@ -130,7 +130,7 @@ class Tale {
     return this.end(this.begin(writer, options), "ok", offset);
   }
 
-  /** Values from `position` on. */
+  /** A poll that returns these values, starting at `position`. */
   poll(position: number, values: readonly number[], options: Partial<Poll> = {}): void {
     const offsets = values.map((_, i) => position + i);
     const last = values.length === 0 ? -1 : position + values.length - 1;
@@ -190,7 +190,7 @@ class Tale {
     return valueOf(writer.number, 0);
   }
 
-  /** Offset 0, to a member of the share group. */
+  /** Delivers offset 0 to a member of the share group. */
   delivers(value: number | null, count: number, invokedMs = this.tick()): void {
     const records = [{ offset: 0, value, count }];
     const delivery = { group: this.group, partition: this.p, member: "m", invokedMs, records, damage: null };
@@ -212,7 +212,7 @@ class Tale {
     this.add({ f: "acknowledge", type: outcome, atMs: this.nowMs, acknowledgement });
   }
 
-  /** The log has this one value, and the share group has no lag. */
+  /** Ends the history with only this value in the log, and no lag in the share group. */
   drained(value: number, letters: readonly DeadLetter[] = [], hidden: readonly number[] = []): void {
     this.final([value], { lastStable: 1, hidden });
     const share = { group: this.group, partition: this.p, start: 0, letters, lettersIn: [this.q] };
@@ -293,7 +293,7 @@ class Tale {
     this.add({ f: "held", atMs: this.tick(), held: { member: { group: "g", name }, partitions, heardMs } });
   }
 
-  /** As one who reads committed data; `hidden` are offsets of aborted transactions. */
+  /** A read_committed poll. `hidden` lists the offsets of aborted transactions. */
   pollCommitted(
     position: number,
     values: readonly number[],
@@ -406,11 +406,11 @@ interface Tales {
   readonly breaks: readonly ((t: Tale) => void)[];
   readonly holds: readonly ((t: Tale) => void)[];
   readonly excused?: readonly [Partial<Allowances>, (t: Tale) => void][];
-  /** No excuse, though things expire. */
+  /** Histories that are violations even with expiry enabled, because too little time has passed. */
   readonly tooSoon?: readonly ((t: Tale) => void)[];
 }
 
-/** A leader is asked for the first record since a time and tells of the second one, though the log has an earlier one that is as late. */
+/** A timestamp lookup returns the second record, although the first record also matches the timestamp. */
 function looksUp(t: Tale, [first, second]: readonly [string, string], answered: "before" | "after" = "after"): void {
   const w = t.writer();
   const keyed = (text: string) => ({ keys: [{ key: text.slice(0, 1), tombstone: text.endsWith("deleted") }] });
@@ -421,7 +421,7 @@ function looksUp(t: Tale, [first, second]: readonly [string, string], answered: 
   t.final([v(w, 0), v(w, 1)], { times: [30, 30] });
 }
 
-/** One record is delivered once for each verdict. @returns its value */
+/** Delivers one record once for each acknowledgement. @returns the record's value */
 function worked(t: Tale, ...verdicts: readonly (readonly [AcknowledgeType, Done?])[]): number {
   const job = t.job();
   for (const [i, verdict] of verdicts.entries()) {
@@ -431,7 +431,10 @@ function worked(t: Tale, ...verdicts: readonly (readonly [AcknowledgeType, Done?
   return job;
 }
 
-/** The same in a group with dead letters, to its end. @param letter how its letter differs from a right one; null: it has none */
+/**
+ * Like `worked`, but in a group with dead letters, and completes the history.
+ * @param letter overrides for the correct dead letter, or null for no dead letter
+ */
 function lettered(
   t: Tale,
   letter: Partial<DeadLetter> | null,
@@ -442,7 +445,7 @@ function lettered(
   t.drained(value, letter === null ? [] : [{ offset: 0, count: verdicts.length, value, ...letter }]);
 }
 
-/** A record whose transaction was asked to end so, with an unknown outcome. */
+/** Writes a record in a transaction, and requests `end` with an unknown outcome. */
 function transactionalJob(t: Tale, end: "commit" | "abort" | null): number {
   const transaction = t.transaction();
   const job = t.job({ transaction });
@@ -456,7 +459,7 @@ function unseenDelivery(t: Tale): void {
 
 const SHARE_STATE_LOST: Partial<Allowances> = { mayLoseShareState: () => true };
 
-/** Histories by rule: `breaks` are found by that rule, among others perhaps; `holds` by none at all. */
+/** Histories by rule. Each of `breaks` violates that rule and possibly others. Each of `holds` violates no rule. */
 const TALES: { readonly [rule: string]: Tales } = {
   "lost-write": {
     breaks: [
@@ -487,7 +490,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
       (t) => {
         const w = t.writer({ idempotent: false });
-        t.write(w, 0, { acks: 1, epoch: 4 }); // only a newer leader may lack it
+        t.write(w, 0, { acks: 1, epoch: 4 }); // only a newer leader may lack this write
         t.end(t.begin(w, { acks: 0 }), "info");
         t.final([], { epoch: 5 });
         expect(t.points).toEqual(["written batch lost with its leader"]);
@@ -517,7 +520,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         const [w, transaction] = [t.writer(), t.transaction()];
         t.write(w, 0, { transaction });
-        t.pollCommitted(0, [v(w, 0)]); // nobody has asked for its commit yet
+        t.pollCommitted(0, [v(w, 0)]); // the commit has not been requested yet
       },
       (t) => {
         const [w, transaction] = [t.writer(), t.transaction()];
@@ -539,7 +542,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.write(w, 0, { transaction: first });
         t.asks(first, "commit", "info");
         t.write(w, 2, { transaction: second });
-        t.poll(0, [v(w, 0), MARKER, v(w, 1)]); // who reads all gets all
+        t.poll(0, [v(w, 0), MARKER, v(w, 1)]); // a read_uncommitted consumer sees every record
         t.asks(second, "abort", "ok");
         t.pollCommitted(0, [v(w, 0), MARKER, v(w, 1), MARKER], { hidden: [2] });
         t.final([v(w, 0), MARKER, v(w, 1), MARKER], { lastStable: 4 });
@@ -652,7 +655,8 @@ const TALES: { readonly [rule: string]: Tales } = {
     holds: [
       (t) => {
         t.pollCommitted(0, [], { lastStable: 5, highWatermark: 5 });
-        t.pollCommitted(0, [], { lastStable: 4, highWatermark: 5, epoch: 2 }); // a new leader has yet to learn how far it got
+        // a new leader may not know the previous last stable offset yet
+        t.pollCommitted(0, [], { lastStable: 4, highWatermark: 5, epoch: 2 });
         t.pollCommitted(0, [], { lastStable: 5, highWatermark: 9 });
       },
     ],
@@ -670,7 +674,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.holds("m1", [t.q]);
         t.holds("m2", [t.p]);
         t.nowMs += 6_000;
-        t.holds("m3", [t.q]); // m1 was silent for so long
+        t.holds("m3", [t.q]); // m1 has been silent for 6 s
       },
     ],
   },
@@ -856,7 +860,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         const write = t.begin(w, { attempts: 2 });
         t.nowMs += EXPIRY_MS / 2;
         t.end(write, "ok", 1);
-        t.nowMs += EXPIRY_MS; // who reads late does not make it late
+        t.nowMs += EXPIRY_MS; // a late read does not make the retry late
         t.poll(0, [v(w, 0), v(w, 0)]);
       },
       (t) => {
@@ -865,7 +869,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.nowMs += EXPIRY_MS;
         t.poll(0, [v(w, 0), v(w, 0)]);
         t.nowMs += EXPIRY_MS / 2;
-        t.poll(2, [v(w, 0)]); // forgotten once, and there three times
+        t.poll(2, [v(w, 0)]); // one expiry cannot explain three copies
       },
     ],
   },
@@ -889,7 +893,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         const w = t.writer();
         const write = t.begin(w);
         t.poll(0, [v(w, 0)]);
-        t.end(write, "ok", 7); // told after it was seen
+        t.end(write, "ok", 7); // the acknowledgement arrives after the record was read
       },
     ],
     holds: [
@@ -936,7 +940,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         const w = t.writer();
         t.end(t.begin(w), "info");
         t.end(t.begin(w), "info");
-        t.poll(0, [v(w, 1)]); // the batch before it is nowhere
+        t.poll(0, [v(w, 1)]); // the preceding batch is missing
         t.final([v(w, 1)]);
       },
       (t) => {
@@ -971,8 +975,8 @@ const TALES: { readonly [rule: string]: Tales } = {
           const w = t.writer();
           for (let i = 0; i < 2; i++) t.end(t.begin(w, { attempts: 2 }), "info");
           t.nowMs += EXPIRY_MS;
-          t.poll(2, [v(w, 0), v(w, 1)]); // the second time
-          t.poll(1, [v(w, 1)], { highWatermark: 4 }); // the first
+          t.poll(2, [v(w, 0), v(w, 1)]); // the second copy
+          t.poll(1, [v(w, 1)], { highWatermark: 4 }); // the first copy
         },
       ],
     ],
@@ -984,7 +988,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.nowMs += EXPIRY_MS;
         for (let i = 0; i < 2; i++) t.end(t.begin(w), "info");
         t.nowMs += EXPIRY_MS;
-        t.poll(0, [v(w, 1)]); // nothing was known of it that could have been forgotten
+        t.poll(0, [v(w, 1)]); // the broker had no state for this producer that could have expired
         t.final([v(w, 1)]);
       },
     ],
@@ -1058,13 +1062,13 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
       (t) => {
         const job = t.job();
-        t.delivers(null, 1); // acquired, and not sent
+        t.delivers(null, 1); // acquired, but not delivered
         t.drained(job);
       },
       (t) => {
         const w = t.writer();
         t.end(t.begin(w), "info");
-        t.delivers(v(w, 0), 1); // and then truncated
+        t.delivers(v(w, 0), 1); // the record is truncated afterwards
         t.drained(t.job());
       },
     ],
@@ -1159,11 +1163,11 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         t.admin({ kind: "trim", partition: t.p, offset: 12, lowWatermark: 12 });
         t.poll(12, [], { logStart: 12 });
-        t.followerRefuses({ position: 9, start: 0 }); // the start is from a replaced leader
+        t.followerRefuses({ position: 9, start: 0 }); // the log start offset comes from a replaced leader
       },
       (t) => {
         t.pollCommitted(9, []);
-        t.pollCommitted(5, [], { follower: 2 }); // it lags
+        t.pollCommitted(5, [], { follower: 2 }); // the follower lags
       },
     ],
     excused: [[{ mayLose: () => true }, (t) => t.followerRefuses({ position: 9, start: 0 })]],
@@ -1207,29 +1211,29 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
       (t) => {
         t.ends(10, { epoch: 1, fetched: true });
-        t.ends(9, { epoch: 2 }); // OFFSET_NOT_AVAILABLE it should have said
+        t.ends(9, { epoch: 2 }); // the leader should have returned OFFSET_NOT_AVAILABLE
       },
     ],
     holds: [
       (t) => {
         t.ends(10, { epoch: 2 });
         t.ends(9, { epoch: 1 }); // an old leader
-        t.ends(8, { epoch: 3, fetched: true }); // a new one that does not know yet
+        t.ends(8, { epoch: 3, fetched: true }); // a new leader that does not know the high watermark yet
         t.ends(10, { epoch: 2, invokedMs: t.nowMs });
         const invokedMs = t.tick();
         t.ends(12, { epoch: 2 });
-        t.ends(11, { epoch: 2, invokedMs }); // asked before the other was told
+        t.ends(11, { epoch: 2, invokedMs }); // requested before the previous response arrived
       },
     ],
   },
   "found-by-time": {
     breaks: [
       (t) => {
-        t.since(20, 0); // too early
+        t.since(20, 0); // the returned record's timestamp is too early
         t.final([7, 7, 7], { times: [10, 30, 20] });
       },
       (t) => {
-        t.since(20, 2); // not the first
+        t.since(20, 2); // not the first matching record
         t.final([7, 7, 7], { times: [10, 30, 20] });
       },
       (t) => {
@@ -1242,7 +1246,7 @@ const TALES: { readonly [rule: string]: Tales } = {
     holds: [
       (t) => {
         const w = t.writer();
-        t.since(20, -1); // it came later
+        t.since(20, -1); // the record is written after the lookup
         t.write(w, 0, { epoch: 2 });
         t.since(20, -1); // an old leader
         t.since(20, 0, 2);
@@ -1251,12 +1255,12 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
       (t) => {
         t.admin({ kind: "trim", partition: t.p, offset: 3, lowWatermark: 3 });
-        t.since(5, 3); // what came before it has been deleted
+        t.since(5, 3); // the earlier records have been deleted
         t.since(5, 2);
         t.final([7], { start: 3, times: [30] });
       },
     ],
-    // Where the leader of then had removed the first one.
+    // Excused if the leader at that time may have removed the first record.
     excused: [
       [
         { hasRetention: () => true },
@@ -1290,7 +1294,7 @@ const TALES: { readonly [rule: string]: Tales } = {
   "bad-bytes": {
     breaks: [
       (t) => t.poll(0, [FOREIGN]),
-      (t) => t.poll(0, [valueOf(77, 0)]), // nobody wrote it
+      (t) => t.poll(0, [valueOf(77, 0)]), // no producer wrote this value
       (t) => t.poll(0, [], { damage: "a checksum" }),
       (t) => {
         const w = t.writer();
@@ -1344,7 +1348,8 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         const w = t.writer();
         t.write(w, 0);
-        const old = t.begin(w); // appended by a leader that never answered, and too old by the time it is sent again
+        // appended by a leader that never responded, and too old to deduplicate when it is retried
+        const old = t.begin(w);
         for (let i = 2; i <= 6; i++) t.write(w, i);
         t.add({ f: "sequence-broken", atMs: t.tick(), write: old });
       },
@@ -1355,7 +1360,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         EXPIRES,
         (t) => {
           const w = t.writer();
-          t.write(w, 0, { attempts: 2 }); // the other try came late
+          t.write(w, 0, { attempts: 2 }); // the other attempt arrived late
           t.nowMs += EXPIRY_MS;
           t.write(w, 1);
           t.nowMs += EXPIRY_MS;
@@ -1369,7 +1374,8 @@ const TALES: { readonly [rule: string]: Tales } = {
         const w = t.writer();
         t.write(w, 0);
         t.nowMs += EXPIRY_MS;
-        t.add({ f: "sequence-broken", atMs: t.tick(), write: t.begin(w) }); // a leader takes anything from whom it does not know
+        // a leader accepts any sequence number from an unknown producer
+        t.add({ f: "sequence-broken", atMs: t.tick(), write: t.begin(w) });
       },
     ],
   },
@@ -1393,7 +1399,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.assigned("m1", 3, [t.p]);
         t.assigned("m2", 4, [t.p, t.q]);
         t.assigned("m3", 5, [t.p], { instance: "i" });
-        t.assigned("m4", 5, [t.p], { instance: "i" }); // came back
+        t.assigned("m4", 5, [t.p], { instance: "i" }); // the same static member has rejoined
       },
       (t) => {
         t.assigned("m1", 1, [t.p]); // an empty group without offsets is forgotten
@@ -1427,7 +1433,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.nowMs += EXPIRY_MS;
         const joinedMs = t.tick();
         t.assigned("m2", 3, [t.p]);
-        t.assigned("m3", 3, [t.p], { joinedMs }); // both are in the new one
+        t.assigned("m3", 3, [t.p], { joinedMs }); // both members are in the recreated group
       },
     ],
   },
@@ -1460,7 +1466,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => restarts(t, EXPIRY_MS / 2),
       (t) => {
         restarts(t, EXPIRY_MS);
-        t.assigned("m2", 1, []); // the new one does not go back either
+        t.assigned("m2", 1, []); // the recreated group's generation must not decrease either
       },
     ],
   },
@@ -1477,7 +1483,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.assigned("m1", 3, []);
         const commit = t.commits(1, 3);
         t.assigned("m2", 4, []);
-        t.committed(commit, "ok"); // it was asked for before
+        t.committed(commit, "ok"); // the commit was requested before the new generation
         t.committed(t.commits(2, 3), "fail");
         t.committed(t.commits(2, 4), "ok");
       },
@@ -1509,14 +1515,14 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         t.committed(t.commits(4, 1), "info");
         t.assigned("m2", 2, []);
-        t.committed(t.commits(5, 2), "ok"); // the old generation's can come no more
+        t.committed(t.commits(5, 2), "ok"); // the old generation's commit can no longer take effect
         t.reads(4);
       },
       (t) => {
         t.committed(t.commits(5, 1), "ok");
         t.committed(t.commits(6, 1), "info");
         t.reads(6);
-        t.reads(5); // what somebody has read does not go away
+        t.reads(5); // an offset that has been read must not be rolled back
       },
       (t) => t.reads(0),
     ],
@@ -1525,7 +1531,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.reads(-1);
         t.committed(t.commits(5, 1), "ok");
         t.reads(5);
-        t.committed(t.commits(4, 1), "ok"); // lower, for somebody committed lower
+        t.committed(t.commits(4, 1), "ok"); // lower, because a lower offset was committed
         t.reads(4);
         const unknown = t.commits(8, 1);
         t.committed(unknown, "info");
@@ -1535,8 +1541,8 @@ const TALES: { readonly [rule: string]: Tales } = {
         const under = t.commits(9, 1);
         const invokedMs = t.tick();
         t.committed(under, "ok");
-        t.reads(8, invokedMs); // asked before it was acknowledged
-        t.reads(7); // late
+        t.reads(8, invokedMs); // requested before the commit was acknowledged
+        t.reads(7); // the commit with the unknown outcome took effect late
       },
     ],
     excused: [
@@ -1559,9 +1565,9 @@ const TALES: { readonly [rule: string]: Tales } = {
           t.assigned("m2", 1, []);
           const invokedMs = t.tick();
           t.committed(t.commits(0, 1, t.q), "ok");
-          t.reads(-1); // it had expired before there were members again
+          t.reads(-1); // the offset expired before the group had members again
           t.committed(t.commits(1, 1), "ok");
-          t.reads(-1, invokedMs); // asked before there was one again
+          t.reads(-1, invokedMs); // requested before the new commit
         },
       ],
     ],
@@ -1581,7 +1587,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         t.committed(t.commits(5, 1), "ok");
         t.nowMs += EXPIRY_MS / 2;
-        t.assigned("m2", 2, []); // nor here
+        t.assigned("m2", 2, []); // the group was not empty here either
         t.nowMs += EXPIRY_MS / 2;
         t.reads(-1);
       },
@@ -1589,7 +1595,7 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.committed(t.commits(5, 1), "ok");
         t.nowMs += EXPIRY_MS;
         t.reads(-1);
-        t.reads(5); // what has expired does not come back
+        t.reads(5); // an expired offset must not reappear
       },
       (t) => {
         t.committed(t.commits(5, 1), "ok");
@@ -1636,7 +1642,7 @@ const TALES: { readonly [rule: string]: Tales } = {
     holds: [
       (t) => {
         t.admin({ kind: "create", topic: "x", topicId: "1", partitions: 1 });
-        t.metadata([], { unknown: ["x"] }); // not yet
+        t.metadata([], { unknown: ["x"] }); // the broker does not know the topic yet
         t.metadata([{ name: "x", id: "1" }]);
         t.metadata([], { unknown: ["x"], broker: "n2#1" });
         t.admin({ kind: "delete", topic: "x", topicId: "1" }, "info");
@@ -1646,7 +1652,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
       (t) => {
         t.admin({ kind: "create", topic: "x", topicId: "1", partitions: 1 });
-        t.admin({ kind: "delete", topic: "x", topicId: "1", byName: true }, "info"); // still on its way
+        t.admin({ kind: "delete", topic: "x", topicId: "1", byName: true }, "info"); // the deletion is still in flight
         t.admin({ kind: "create", topic: "x", topicId: "2", partitions: 1 });
         t.metadata([{ name: "x", id: "2" }]);
         t.metadata([], { unknown: ["x"] });
@@ -1699,7 +1705,7 @@ const TALES: { readonly [rule: string]: Tales } = {
       (t) => {
         const invokedMs = t.tick();
         t.metadata([{ name: "x", id: "1", epochs: [3] }]);
-        t.metadata([{ name: "x", id: "1", epochs: [2] }], { invokedMs }); // both were under way
+        t.metadata([{ name: "x", id: "1", epochs: [2] }], { invokedMs }); // the two requests were concurrent
         t.metadata([{ name: "x", id: "1", epochs: [2] }], { broker: "n2#1" });
         t.metadata([{ name: "x", id: "1", epochs: [2] }], { broker: "n1#2" });
         t.metadata([], { unknown: ["x"] });
@@ -1720,13 +1726,13 @@ const TALES: { readonly [rule: string]: Tales } = {
   },
 };
 
-/** Calls of the schema registry, one after the other. */
+/** Sequential calls to the schema registry. */
 function schemas(t: Tale, ...calls: readonly ["registered" | "read" | "deleting", number, string | null][]): void {
   for (const [step, id, schema] of calls)
     t.add({ f: "schema", shown: { step, id, schema, broker: "n1#1", invokedMs: t.tick() }, atMs: t.tick() });
 }
 
-/** A batch is left out by a leader that takes the one after it. */
+/** The leader skips a batch and accepts the next one. */
 function skips(t: Tale, silentMs: number): void {
   const w = t.writer();
   t.write(w, 0);
@@ -1739,7 +1745,7 @@ function skips(t: Tale, silentMs: number): void {
   t.final([v(w, 0), v(w, 2)]);
 }
 
-/** A batch is taken after the one that follows it. */
+/** The leader accepts two batches in reverse order. */
 function swaps(t: Tale, silentMs: number): void {
   const w = t.writer();
   t.end(t.begin(w, { attempts: 2 }), "info");
@@ -1759,7 +1765,7 @@ function copies(t: Tale, offsets: readonly number[]): void {
   t.asks(transaction, "commit", "ok");
 }
 
-/** A batch is refused, for the one after it was taken first. */
+/** A batch is rejected because its successor was accepted first. */
 function outruns(t: Tale, silentMs: number): void {
   const w = t.writer();
   t.write(w, 0);
@@ -1769,7 +1775,7 @@ function outruns(t: Tale, silentMs: number): void {
   t.add({ f: "sequence-broken", atMs: t.tick(), write });
 }
 
-/** A group that had offsets begins anew, and goes on from there. */
+/** A group that had offsets is recreated and continues from its new state. */
 function restarts(t: Tale, emptyMs: number): void {
   t.assigned("m1", 3, []);
   t.committed(t.commits(1, 3), "ok");
@@ -1780,14 +1786,14 @@ function restarts(t: Tale, emptyMs: number): void {
   t.committed(t.commits(1, 2), "ok");
 }
 
-describe("each rule finds what breaks it, and nothing else", () => {
-  test("every rule has its histories", () => {
+describe("each rule detects its violations and nothing else", () => {
+  test("every rule has test histories", () => {
     expect(Object.keys(TALES).sort()).toEqual(RULES.map(({ name }) => name).sort());
   });
 
   for (const [rule, { breaks, holds, excused, tooSoon }] of Object.entries(TALES)) {
     breaks.forEach((tell, i) => {
-      test(`${rule} is found to be broken (${i + 1})`, () => {
+      test(`${rule} is violated (${i + 1})`, () => {
         const tale = new Tale();
         tell(tale);
         expect(tale.violations).toContain(rule);
@@ -1801,7 +1807,7 @@ describe("each rule finds what breaks it, and nothing else", () => {
       });
     });
     excused?.forEach(([terms, tell], i) => {
-      test(`${rule}: what the terms of a run excuse is no violation, and else it is (${i + 1})`, () => {
+      test(`${rule}: a history is accepted only if the run's allowances excuse it (${i + 1})`, () => {
         const excusing = new Tale(terms);
         tell(excusing);
         expect(excusing.violations).toEqual([]);
@@ -1811,7 +1817,7 @@ describe("each rule finds what breaks it, and nothing else", () => {
       });
     });
     tooSoon?.forEach((tell, i) => {
-      test(`${rule}: what has not expired yet is no excuse (${i + 1})`, () => {
+      test(`${rule}: state that has not expired yet excuses no violation (${i + 1})`, () => {
         const tale = new Tale(EXPIRES);
         tell(tale);
         expect(tale.violations).toContain(rule);
@@ -1820,7 +1826,7 @@ describe("each rule finds what breaks it, and nothing else", () => {
   }
 });
 
-test("an expiry is noted where it took effect, and nowhere else", () => {
+test("an expiry is recorded only where it took effect", () => {
   const tale = new Tale(EXPIRES);
   const w = tale.writer();
   const write = tale.begin(w, { attempts: 2 });
@@ -1837,7 +1843,7 @@ test("an expiry is noted where it took effect, and nowhere else", () => {
 });
 
 describe("outcomes", () => {
-  test("a definite refusal fails; whatever a broker may say of what it has appended is unknown", () => {
+  test("a definite rejection is a failure, and an error that can follow an append is an unknown outcome", () => {
     const of = (subject: "produce" | "commit" | "admin", name: Parameters<typeof errorCode>[0]) =>
       outcomeOf(subject, errorCode(name));
     expect(of("produce", "NONE")).toBe("ok");
@@ -1857,7 +1863,7 @@ describe("outcomes", () => {
     expect(of("admin", "REQUEST_TIMED_OUT")).toBe("info");
   });
 
-  test("an operation that was tried several times is refused only if every try was", () => {
+  test("a retried operation counts as rejected only if every attempt was rejected", () => {
     expect(outcomeOfAll({ attempts: 3, unknowns: 0 })).toBe("fail");
     expect(outcomeOfAll({ attempts: 3, unknowns: 1 })).toBe("info");
   });
@@ -1875,7 +1881,7 @@ test("in a compacted log a share group may miss what its leader has removed, and
   expect(judged(false)).toEqual(["share-records", "share-lost"]);
 });
 
-test("a lookup by time in a compacted log may miss only what compaction may have taken by then", () => {
+test("a timestamp lookup in a compacted log may miss only records that compaction may have removed", () => {
   const judged = (...story: [readonly [string, string], ("before" | "after")?]) => {
     const tale = new Tale({ isCompacted: () => true });
     looksUp(tale, ...story);
@@ -1909,7 +1915,7 @@ test.each([
   }
 });
 
-test("a history is written as one line of JSON an entry, with what was known at its time", () => {
+test("a history is written as one JSON line per entry, with what was known at that time", () => {
   const tale = new Tale();
   const writer = tale.writer();
   tale.write(writer, 3);

@@ -1,4 +1,4 @@
-/** What a swarm does to disks without being asked by name. */
+/** The disk faults that randomly drawn plans include without being requested by name. */
 import { expect, test } from "vitest";
 import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
 import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../../../src/testing/simulator/faults/injector-registry.js";
@@ -8,13 +8,13 @@ const plans = Array.from({ length: 400 }, (_, i) => drawPlan(i + 1));
 const withFaults = (kinds: readonly string[]) =>
   plans.filter(({ faults }) => faults.some(({ kind }) => kinds.includes(kind)));
 
-test.each(LOG_DIR_KINDS)("at least one seed in twenty has %s, on nodes with several folders", (kind) => {
+test.each(LOG_DIR_KINDS)("at least one seed in twenty has %s, on nodes with several log directories", (kind) => {
   const drawn = withFaults([kind]);
   expect(drawn.length).toBeGreaterThanOrEqual(plans.length / 20);
   for (const { settings } of drawn) expect(settings["log.dirs"]).toContain(",");
 });
 
-test("disks fill under topics that ask for deletion, and under topics that leave it to the default", () => {
+test("disks fill up both under topics that request deletion and under topics with the default", () => {
   const filled = withFaults(DISK_SPACE_KINDS);
   const said = filled.flatMap(({ topics }) => topics.map(({ configs }) => configs[UNDER_PRESSURE]));
   expect(new Set(said)).toEqual(new Set(["delete", undefined]));

@@ -1,4 +1,4 @@
-/** Kept plans are read, also the output of a run; what cannot be played is told by its place. */
+/** Reading stored plans and the output of a run. An invalid plan is reported with the location of the error. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -17,7 +17,7 @@ const changed = (change: (plan: Changing) => void) => {
 const first = <T extends object>(all: readonly T[], change: object) =>
   all.map((one, i) => (i === 0 ? { ...one, ...change } : one)) as readonly T[];
 
-test("every kept plan, and every one that is drawn", () => {
+test("every stored plan and every drawn plan is accepted", () => {
   for (const name of readdirSync(PLANS)) {
     const text = readFileSync(join(PLANS, name), "utf8");
     expect(readPlan(text), name).toEqual(JSON.parse(text));
@@ -30,7 +30,7 @@ test("every kept plan, and every one that is drawn", () => {
   }
 });
 
-test("what a run has printed as data is the plan in it; what came of one alone says how to play it", () => {
+test("a run's JSON output yields its plan, and a result without a plan explains how to replay it", () => {
   expect(readPlan(`${JSON.stringify({ plan, result: { seed: "7" } })}\n`)).toEqual(plan);
   expect(() => readPlan(JSON.stringify({ seed: "7", traceHash: "40ec", violations: [] }))).toThrow(
     "replay it with --seed 7",
@@ -98,12 +98,12 @@ test.each([
     changed((p) => void (p.faults = first(p.faults, { with: { slownes: 3 } }))),
   ],
   ["faults[0].nodes is [7]", changed((p) => void (p.faults = first(p.faults, { nodes: [7] })))],
-])("refused: %s", (told, text) => {
+])("rejected: %s", (told, text) => {
   expect(() => readPlan(text)).toThrow(told);
   expect(() => readPlan(text)).toThrow(/^[^\n]*$/);
 });
 
-test("a text that is no JSON is told with line and column, one that was cut off as such", () => {
+test("invalid JSON is reported with line and column, and truncated JSON as truncated", () => {
   const whole = JSON.stringify(plan, null, 1);
   for (let end = 1; end < whole.length; end += 13)
     expect(() => readPlan(whole.slice(0, end)), `cut at ${end}`).toThrow(/^truncated at line \d+, column \d+$/);

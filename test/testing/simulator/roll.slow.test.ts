@@ -1,4 +1,7 @@
-/** A roll over all nodes, as Kubernetes does one, under producers that ask for everything: nobody is told an error that a client does not mend by itself. */
+/**
+ * A Kubernetes-style rolling restart under producers that demand the strongest guarantees. Clients must see only errors
+ * from which they recover automatically.
+ */
 import { expect, test } from "vitest";
 import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan-schema.js";
@@ -33,7 +36,7 @@ const roll: Plan = {
   faults: [{ kind: "rolling-restart", atMs: 8_000, forMs: 50_000, nodes: [3, 2, 1], with: { downMs: 500 } }],
 };
 
-test("three nodes are rolled, each once the others can do without it", async () => {
+test("three nodes are restarted in turn, each only when the others can serve without it", async () => {
   const seen: Run[] = [];
   const workload = (run: Run) => {
     seen.push(run);
@@ -46,13 +49,17 @@ test("three nodes are rolled, each once the others can do without it", async () 
   expect(acknowledged.all).toBeGreaterThan(1_000);
 });
 
-/** As Kubernetes does it: node 3 is to go while node 1 is dead, and when that comes back, nobody can dial it by its name for some seconds. */
+/**
+ * As in Kubernetes: node 3 is asked to stop while node 1 is dead, and when node 1 returns, it is unreachable by name
+ * for a few seconds.
+ */
 const overDead: Plan = {
   ...roll,
   seed: "roll-over-dead",
   phases: { faultsMs: 40_000, coreMs: 5_000, healedMs: 20_000 },
   settings: { "kontiki.stop.wait.ms": "25000" },
-  clients: ["one", "two"].map((name) => ({ ...producer, name, everyMs: 150 })), // they pause by themselves for ten times that at most
+  // the producers' own pauses last at most ten times this interval
+  clients: ["one", "two"].map((name) => ({ ...producer, name, everyMs: 150 })),
   faults: [
     { kind: "controlled-stop", atMs: 6_000, forMs: 10_000, nodes: [1], with: {} },
     { kind: "rolling-restart", atMs: 11_000, forMs: 25_000, nodes: [3], with: { downMs: 500 } },
@@ -66,7 +73,7 @@ const overDead: Plan = {
   ],
 };
 
-test("a node that nobody can dial yet is no reason to let another one go", async () => {
+test("a node that is not reachable yet does not allow another node to stop", async () => {
   const longest = new Map<number, number>();
   let stopped = 0;
   const workload = (run: Run) => {
@@ -91,6 +98,6 @@ test("a node that nobody can dial yet is no reason to let another one go", async
   const { violations, requests } = await runPlan(overDead, { ...PARTS, workload });
   expect(violations).toEqual([]);
   expect(requests.failed).toBe(0);
-  expect([stopped, longest.size]).toEqual([2, 3]); // none was killed, and all partitions were looked at
+  expect([stopped, longest.size]).toEqual([2, 3]); // no node was killed, and all partitions were checked
   expect(Math.max(...longest.values())).toBeLessThan(2_000);
 });

@@ -1,4 +1,7 @@
-/** A drawn plan, run whole: the same seed gives the same run whatever ran before it and whether lines are kept, and kills alone hurt nothing. */
+/**
+ * Full runs of a drawn plan. A seed gives the same run regardless of earlier runs or text tracing, and kills alone
+ * violate nothing.
+ */
 import { describe, expect, test } from "vitest";
 import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 import { PARTS } from "../../../src/testing/simulator/default-workload-and-invariants.js";
@@ -19,7 +22,7 @@ const facts = ({ traceHash, diskHash, events, violations, bites }: RunResult) =>
 
 describe("a run", () => {
   test(
-    "of one plan is the same alone, after another one, and with lines for people",
+    "of one plan is the same alone, after another run, and with text tracing",
     async () => {
       const alone = await runPlan(plan("d1"), PARTS);
       const other = await runPlan(plan("d2", ["isolate", "kill"]), PARTS);
@@ -33,7 +36,7 @@ describe("a run", () => {
   );
 
   test(
-    "under kills takes effect, acknowledges records, and breaks nothing",
+    "with kills applies its faults, acknowledges records and violates nothing",
     async () => {
       const result = await runPlan(plan("k1"), PARTS);
       expect(result.violations).toEqual([]);
@@ -45,7 +48,7 @@ describe("a run", () => {
 });
 
 test(
-  "a core of which one was cut off and the other has just started again takes writes without the third",
+  "a core of one previously isolated and one restarted node accepts writes without the third node",
   async () => {
     const result = await runPlan(
       {
@@ -71,7 +74,8 @@ test(
         ],
         faults: [
           { kind: "isolate", atMs: 3_000, forMs: 60_000, nodes: [1], with: { state: "black-hole", clients: true } },
-          { kind: "one-sync-fails", atMs: 11_700, forMs: 300, nodes: [2], with: {} }, // it is back when the core is alone
+          // node 2 is back by the time only the core is running
+          { kind: "one-sync-fails", atMs: 11_700, forMs: 300, nodes: [2], with: {} },
         ],
       },
       PARTS,
@@ -85,7 +89,7 @@ test(
 test.each([
   { state: "stalled", way: "out" },
   { state: "black-hole", way: "in" },
-])("a node of the core that starts cut off from the controller ($way) is ready once that is gone", async (cut) => {
+])("a core node that starts isolated from the controller ($way) is ready once the controller is gone", async (cut) => {
   const result = await runPlan(
     {
       ...plan("outside"),
@@ -107,7 +111,7 @@ test.each([
 });
 
 test(
-  "disks that lie about their syncs lose what was acknowledged, and clients alone see it",
+  "disks that lie about their syncs lose acknowledged records, which client checks alone detect",
   async () => {
     const nodes = [1, 2, 3];
     const lies: FaultPlan = { kind: "lying-disk", atMs: 5_000, forMs: 14_000, nodes, with: {} };
@@ -121,7 +125,8 @@ test(
       ).violations;
     expect(await play([darkness])).toEqual([]);
     const [loss] = await play([lies, darkness]);
-    expect(["lost-write", "visible-then-gone", "end-goes-back", "sequence-forgotten"]).toContain(loss?.rule); // whoever comes first
+    // whichever rule detects the loss first
+    expect(["lost-write", "visible-then-gone", "end-goes-back", "sequence-forgotten"]).toContain(loss?.rule);
   },
   LONG_MS,
 );

@@ -22,7 +22,7 @@ function result(change: Partial<RunResult> = {}): RunResult {
   };
 }
 
-test("a seed counts from its limits on, and not beyond them", () => {
+test("a seed counts only if it reaches every minimum threshold", () => {
   expect(vacuousReason(result())).toBeNull();
   expect(vacuousReason(result({ faultsMs: 59_999 }))).toContain("time under faults");
   expect(vacuousReason(result({ acknowledged: { none: 900, leader: 600, all: 399 } }))).toContain(
@@ -35,7 +35,7 @@ test("a seed counts from its limits on, and not beyond them", () => {
   expect(vacuousReason(result({ requests: { ok: 995, failed: 5, unknown: 0 } }))).toContain("failed requests");
 });
 
-test("all together lack what was never reached, rarely took effect, or was violated", () => {
+test("the tally reports unreached points, faults that rarely took effect, and violations", () => {
   const wanted = { seeds: 2, kinds: ["kill", "freeze"], points: ["torn tail cut"] };
   const tally = new SeedTally();
   tally.add(result());

@@ -1,4 +1,4 @@
-/** Each point is noted where it is reached, and not by the same story without it. */
+/** Each coverage point is recorded when it is reached, and not in the same scenario without it. */
 import { beforeEach, expect, test } from "vitest";
 import { epoch, nodeId, uuid } from "../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../src/controller/metadata/records.js";
@@ -15,7 +15,7 @@ beforeEach(() => {
 
 const reached = () => stage.points.splice(0);
 
-test("a new leader finds what an older one had on a majority, but had told nobody of", () => {
+test("a new leader finds entries that its predecessor replicated to a majority but never announced", () => {
   stage.commit([VOTERS, data("a")]);
   stage.vote(2, 2, 2);
   stage.lead(2, 3, 2, 2);
@@ -26,20 +26,20 @@ test("a new leader finds what an older one had on a majority, but had told nobod
   expect(reached()).toEqual(["older term's entries awaited the leader's own"]);
 });
 
-test("a pre-vote is refused by one whose own log is no better", () => {
+test("a pre-vote is rejected by a voter whose log is not more up to date", () => {
   stage.log(2, [VOTERS, data("a")]);
   const ask = (index: number) => stage.say(1, 2, { kind: "pre-vote", term: 4, last: { index, term: 1 } });
   const refuse = (term: number) => stage.say(2, 1, { kind: "pre-vote-answer", term, granted: false });
   ask(1);
   refuse(3);
   ask(2);
-  refuse(4); // it is in that term already
+  refuse(4); // the voter is already in that term
   expect(reached()).toEqual([]);
   refuse(3);
   expect(reached()).toEqual(["pre-vote refused for a living leader"]);
 });
 
-test("uncommitted entries of the quorum's log are cut where another has others", () => {
+test("uncommitted quorum log entries are truncated where they conflict with another node's log", () => {
   stage.commit([VOTERS, data("a")]);
   stage.log(2, [VOTERS, data("a"), data("b"), data("c")]);
   const { size } = stage.run.cluster.node(1).machine.disk.tree.findFile(LOG) ?? { size: 0 };
@@ -51,7 +51,7 @@ test("uncommitted entries of the quorum's log are cut where another has others",
   expect(reached()).toEqual(["quorum log cut where it diverged"]);
 });
 
-test("a tail that is no record is cut after a loss of power, and none that was never on the disk", () => {
+test("a torn tail counts as truncated after a power loss only if it had reached the disk", () => {
   const path = stage.append(1, [{ offset: 0 }, { offset: 1 }]);
   const size = stage.run.cluster.node(1).machine.disk.tree.findFile(path)?.size ?? 0;
   stage.write(1, path, size, Buffer.alloc(30));
@@ -83,7 +83,7 @@ test("a voter with a new disk is counted once it votes again", () => {
   expect(reached()).toEqual(["wiped voter votes again"]);
 });
 
-test("a voter that goes on as a learner was removed on request, and was added when it votes again on the same disk; a wiped disk that goes, or is replaced, was not", () => {
+test("demotion to learner and promotion count as voter removal and addition, except for a wiped disk", () => {
   const all = members(1, 2, 3);
   const [first, second, third] = all.voters;
   if (first === undefined || second === undefined || third === undefined) throw new Error("there are three");
@@ -154,7 +154,7 @@ function rows(
   });
 }
 
-test("the ISR shrinks and grows; the last eligible replica leads from outside of it", () => {
+test("the ISR shrinks and grows, and the last eligible replica is elected from outside the ISR", () => {
   stage.metadata(MADE, ...rows([[1, 2], [], 1], [[1], [2], 1], [[1], [2], null], [[1, 2], [], 1]));
   expect(reached()).toEqual([]);
   stage = new Stage({ name: "coverage", watch: watchCoverage });
@@ -162,7 +162,7 @@ test("the ISR shrinks and grows; the last eligible replica leads from outside of
   expect(reached()).toEqual(["elected from the ELR", "ISR shrank and is full again"]);
 });
 
-test("an acknowledgement for a batch that another leader wrote is a duplicate's", () => {
+test("acknowledging a batch that another leader wrote counts as a duplicate", () => {
   stage.metadata(MADE);
   const producer = { id: 7n, epoch: 0, sequence: 0 };
   for (const node of [1, 2]) stage.append(node, [{ offset: 0, producer }]);

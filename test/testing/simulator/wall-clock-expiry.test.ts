@@ -1,4 +1,4 @@
-/** When a time may have passed for clocks that are wrong. */
+/** The earliest moment at which a duration may appear to have elapsed on inaccurate clocks. */
 import { describe, expect, test } from "vitest";
 import { ERA_MS } from "../../../src/testing/sim-host/clock.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
@@ -8,20 +8,21 @@ const clock = (...segments: readonly (readonly [sinceMs: number, aheadMs: number
   segments: segments.map(([sinceMs, aheadMs, rate = 1]) => ({ sinceMs, aheadMs, rate })),
 });
 
-describe("a time has passed by wall clocks", () => {
-  test("after just that time, but for the millisecond that they do not show", () => {
+describe("a duration elapses on wall clocks", () => {
+  test("after that duration, minus one millisecond of clock resolution", () => {
     expect(earliestPassedMs([clock([0, 5_000])], 10, 100)).toBe(109);
   });
 
-  test("at once when one jumps over it, if it has not done so before", () => {
+  test("immediately when a clock jumps past it, unless it has already elapsed", () => {
     expect(earliestPassedMs([clock([0, 0], [50, 1_000])], 10, 100)).toBe(50);
-    expect(earliestPassedMs([clock([0, 0], [50, -1_000])], 10, 100)).toBe(149); // for whoever has noted the time when it had fallen back
+    // measured from a timestamp taken after the clock jumped back
+    expect(earliestPassedMs([clock([0, 0], [50, -1_000])], 10, 100)).toBe(149);
     expect(earliestPassedMs([clock([0, 0], [5, 1_000], [50, 0])], 10, 100)).toBe(149);
     expect(earliestPassedMs([clock([0, 0], [50, -1_000], [80, 0])], 10, 100)).toBe(80);
     expect(earliestPassedMs([clock([0, 0], [5, 1_000])], 10, 100)).toBe(109);
   });
 
-  test("sooner where one compares with its own clock what another has noted", () => {
+  test("sooner if one machine compares another machine's timestamp with its own clock", () => {
     const clocks = [clock([0, 0]), clock([0, 60])];
     expect(earliestPassedMs(clocks, 10, 100)).toBe(49);
     expect(Math.min(...clocks.map((one) => earliestPassedMs([one], 10, 100)))).toBe(109);

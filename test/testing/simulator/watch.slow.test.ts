@@ -1,4 +1,4 @@
-/** A recorded run is the run, and its recording tells what has happened. */
+/** Recording does not change a run, and the recording describes what happened. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { closeUp, electionsIn, roleHistoriesOf } from "../../../src/console/drawings/role-history.js";
 import { picturesOf } from "../../../src/console/drawings/quorum-snapshot-helpers.js";
@@ -22,7 +22,7 @@ const fingerprint = ({ traceHash, diskHash, events }: RunResult) => ({ traceHash
 const textsOf = (recording: Recording) =>
   stepsOf(recording).flatMap(({ captions }) => captions.map(({ text }) => text));
 
-/** With several recorders at once. */
+/** Runs the plan with several recorders attached. */
 async function record(plan: Plan, recorders: readonly FrameRecorder[], parts: Parts) {
   const watcher: Watcher = {
     afterEvent: (...given) => recorders.forEach((one) => one.afterEvent(...given)),
@@ -35,7 +35,7 @@ async function record(plan: Plan, recorders: readonly FrameRecorder[], parts: Pa
   return { result, recordings: recorders.map((one) => one.recording(result, ABOUT)) };
 }
 
-/** What the lesson has to tell, in this order. */
+/** The messages that the recording must contain, in this order. */
 const LESSONS = {
   raft: [
     /^A fault begins.*killed/,
@@ -64,7 +64,7 @@ const LESSONS = {
 describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordination) => {
   const plan = readPlan(JSON.stringify(lessonPlan(coordination)));
   let result: RunResult;
-  let [whole, thinned, cut] = [] as Recording[] as [Recording, Recording, Recording]; // set before all tests
+  let [whole, thinned, cut] = [] as Recording[] as [Recording, Recording, Recording]; // assigned in beforeAll
   beforeAll(async () => {
     const recorded = await record(plan, [new FrameRecorder(), new FrameRecorder(100), new FrameRecorder(12)], LESSON);
     result = recorded.result;
@@ -80,7 +80,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
     LONG_MS,
   );
 
-  test("is short, and tells both failovers", () => {
+  test("is short, and describes both failovers", () => {
     expect(whole.endMs).toBeLessThan(30_000);
     expect(electionsIn(roleHistoriesOf(whole.frames))).toHaveLength(3);
     let texts = textsOf(whole);
@@ -99,7 +99,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
     expect(pictures.flatMap(({ svg }) => flawsOf(svg))).toEqual([]);
   });
 
-  test("in little room loses single steps of the log first, then its beginning, and says so", () => {
+  test("under a frame limit drops individual log steps first, then its beginning, and reports that", () => {
     expect(whole.omitted).toBeNull();
     expect(thinned.frames.length).toBeLessThanOrEqual(100);
     expect(thinned.omitted).toContain("Every change of a role is there");
@@ -111,7 +111,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
 });
 
 test(
-  "a recorder adds no call that a crash could strike, and a violation ends the recording",
+  "a recorder adds no World call at which a crash could occur, and a violation ends the recording",
   async () => {
     const plan = drawPlan("watched", { nodes: 3, faults: ["kill-at-call", "freeze", "one-way"], faultsMs: 8_000 });
     const parts: Parts = {

@@ -10,7 +10,7 @@ import { readAll } from "../../../src/testing/simulator/workload/decode-fetched-
 import { payload, valueIn } from "../../../src/testing/simulator/workload/payload.js";
 import { Workload } from "../../../src/testing/simulator/workload/workload.js";
 
-test("a payload tells its value, and any flipped bit in it", () => {
+test("a payload encodes its value, and any flipped bit is detected", () => {
   const value = valueOf(17, 123_456);
   const bytes = payload(value, 40);
   expect(bytes.length).toBe(40);
@@ -24,7 +24,7 @@ test("a payload tells its value, and any flipped bit in it", () => {
   expect(valueIn(null)).toBe(FOREIGN);
 });
 
-test("an answer is read from where it was asked for, up to the batch that is cut off", () => {
+test("a fetch response is read from the requested offset up to the truncated batch", () => {
   const batch = (baseOffset: number, count: number) =>
     buildBatch(
       Array.from({ length: count }, (_, i) => ({
@@ -52,7 +52,7 @@ test("an answer is read from where it was asked for, up to the batch that is cut
   expect(readAll(damaged, 11).damage).toContain("checksum");
 });
 
-test("every partition is dealt to one member, and an assignment reads back", () => {
+test("every partition is assigned to one member, and an assignment round-trips", () => {
   const shares = deal(
     ["a", "b", "c"],
     [
@@ -135,7 +135,7 @@ async function run(one: Plan) {
   return { result, workload, history, count };
 }
 
-test("without faults every kind of client does its work, nothing is lost and nothing is amiss", async () => {
+test("without faults, every kind of client makes progress with no loss or violation", async () => {
   const { result, count, history } = await run(plan("workload 1"));
   expect(result.violations).toEqual([]);
   for (const acknowledged of Object.values(result.acknowledged)) expect(acknowledged).toBeGreaterThan(200);
@@ -148,7 +148,7 @@ test("without faults every kind of client does its work, nothing is lost and not
   expect(history.entries.at(-1)?.f).toBe("over");
 });
 
-test("with nodes killed one after another much is unknown, and still nothing is amiss", async () => {
+test("killing nodes in turn causes many unknown outcomes but no violation", async () => {
   const { result, count } = await run(plan("workload 2", { faults: kills }));
   expect(result.violations).toEqual([]);
   expect(result.bites["kill"] ?? 0).toBeGreaterThanOrEqual(2);
@@ -167,7 +167,7 @@ test("one plan gives one history", async () => {
   expect(b.result.traceHash).toBe(a.result.traceHash);
 });
 
-test("a node that was down while a topic was made anew under its old name comes back", async () => {
+test("a node recovers if a topic was recreated under the same name while it was down", async () => {
   const kept = JSON.parse(readFileSync(join(__dirname, "plans/topic-made-anew-while-down.json"), "utf8")) as Plan;
   const { result } = await run(kept);
   expect(result.violations).toEqual([]);

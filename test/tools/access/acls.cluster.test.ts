@@ -30,7 +30,7 @@ const list = (words: RuleWords) => run((client) => listAcls(client, filtersOf(wo
 const remove = (words: RuleWords, yes: boolean, asked: string[] = []) =>
   run((client) => deleteAcls(client, filtersOf(words, "literal"), (text) => Promise.resolve((asked.push(text), yes))));
 
-test("ACLs are added, found by what they concern, and deleted as they were added", async () => {
+test("ACLs are added, found by filter, and deleted with the options that added them", async () => {
   expect((await list({})).text).toBe("no ACLs");
   await add({ allow: ["alice"], operation: ["read"], topic: ["orders"] });
   await add({ allow: ["shop"], producer: true, topic: ["ord"], prefixed: true });
@@ -63,8 +63,9 @@ test("ACLs are added, found by what they concern, and deleted as they were added
   expect(asked).toEqual([expect.stringMatching(/User:till.*\n\nThese 3 ACLs will be deleted\.$/s)]);
   expect((await list({ principal: ["till"] })).data).toHaveLength(3);
   expect((await remove({ principal: ["till"] }, true)).data).toHaveLength(3);
-  expect((await remove({ allow: ["alice"], operation: ["read"], topic: ["orders"] }, false)).data).toHaveLength(1); // one is not asked about
-  await expect(remove({ topic: ["ord"] }, true)).rejects.toThrow("no ACL matches"); // it was added as a beginning
+  // deleting a single ACL needs no confirmation
+  expect((await remove({ allow: ["alice"], operation: ["read"], topic: ["orders"] }, false)).data).toHaveLength(1);
+  await expect(remove({ topic: ["ord"] }, true)).rejects.toThrow("no ACL matches"); // this ACL was added as a prefix
   expect((await list({})).data).toHaveLength(4);
 });
 

@@ -12,7 +12,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 const run = <T>(command: (client: KafkaClient) => Promise<T>) => withClient(cluster, command);
 
-test("quotas are set one by one, listed together, and deleted at once", async () => {
+test("quotas are set individually, listed together, and deleted together", async () => {
   expect((await run(listQuotas)).text).toBe("no quotas");
   await run((client) => alterQuotas(client, { user: "alice" }, { producer_byte_rate: 10 * 2 ** 20 }));
   const more = await run((client) => alterQuotas(client, { user: "alice" }, { request_percentage: 50 }));
@@ -32,7 +32,7 @@ test("quotas are set one by one, listed together, and deleted at once", async ()
   expect((await run(listQuotas)).data).toHaveLength(2);
 });
 
-test("a refusal by the cluster is reported with its reason", async () => {
+test("a rejection by the cluster is reported with its reason", async () => {
   await expect(
     run((client) => alterQuotas(client, { ip: "no address" }, { connection_creation_rate: 1 })),
   ).rejects.toThrow(/^cannot change the quotas of ip no address: INVALID_REQUEST: ./);

@@ -1,4 +1,4 @@
-/** `kontiki apply` and `export` against test clusters, by real sockets. */
+/** `kontiki apply` and `export` against test clusters, over real sockets. */
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
@@ -43,7 +43,7 @@ const refused = (...problems: readonly (readonly [line: number | null, message: 
   problems: problems.map(([line, message]) => ({ line, message: expect.stringMatching(message) as string })),
 });
 
-describe("with logins and ACLs", () => {
+describe("with authentication and ACLs", () => {
   const file = (password = "first") => SAMPLE.replace("passwordFrom: {file: shop.password}", `password: ${password}`);
   beforeAll(async () => {
     login = ["admin", "secret"];
@@ -58,7 +58,7 @@ describe("with logins and ACLs", () => {
   });
   afterAll(() => kafka.close());
 
-  test("a dry run changes nothing, the first run all, the second nothing, and neither does the export", async () => {
+  test("only the first run changes anything: a dry run, a second run and applying the export do not", async () => {
     const before = await exported();
     expect(await apply(file(), { dryRun: true })).toMatchObject({ outcome: "planned", changes: { length: 11 } });
     expect(await exported()).toBe(before);
@@ -75,7 +75,7 @@ describe("with logins and ACLs", () => {
     expect(await apply(text, { deleteTopics: true })).toMatchObject({ outcome: "unchanged" });
   });
 
-  test("another password is noticed, and replaces the old one", async () => {
+  test("a changed password is detected and replaces the old one", async () => {
     await apply(file());
     expect((await apply(file("second"))).changes).toMatchObject([{ kind: "set-password", status: "done" }]);
     await connected((client) => client.metadata([]), ["shop", "second"]);
@@ -87,7 +87,8 @@ describe("with logins and ACLs", () => {
     const logIn = (user: string) => connected((client) => client.metadata([]), [user, "the same as before"]);
     const notes: string[] = [];
     const note = (text: string) => void notes.push(text);
-    const asSource = <T>(run: (client: KafkaClient) => Promise<T>) => connected(run, ["guest", "secret"]); // who sees no users
+    // this user cannot list users
+    const asSource = <T>(run: (client: KafkaClient) => Promise<T>) => connected(run, ["guest", "secret"]);
     const copied = (users: StoredUsers, dryRun = false) =>
       asSource((source) =>
         connected((target) =>
@@ -122,7 +123,7 @@ describe("with logins and ACLs", () => {
     expect(JSON.stringify([result, report, notes, await exported()])).not.toContain("_key=");
   });
 
-  test("a KafkaUser logs in with the password of its Secret, and without one the advice works", async () => {
+  test("a KafkaUser authenticates with its Secret's password, and without a Secret the suggested fix works", async () => {
     const user = kafkaUser("shop", "{authentication: {type: scram-sha-512}}");
     expect(await apply(user)).toMatchObject(refused([3, /kubectl get secret shop -o yaml/]));
     const secret = `apiVersion: v1\nkind: Secret\nmetadata: {name: shop}\ndata: {password: ${btoa("first")}}`;
@@ -131,7 +132,7 @@ describe("with logins and ACLs", () => {
     expect(await apply(user)).toMatchObject({ outcome: "unchanged", notes: [expect.stringMatching(/is not changed/)] });
   });
 
-  test("a user who may only create topics can apply topics, and nothing of a file with more", async () => {
+  test("a user who may only create topics can apply topics, but no part of a file that needs more", async () => {
     await apply(
       "acls: [{allow: guest, topic: '*', operations: [create, describe]}, {allow: guest, cluster: true, operations: describe}]",
     );
@@ -143,7 +144,7 @@ describe("with logins and ACLs", () => {
   });
 });
 
-describe("without logins", () => {
+describe("without authentication", () => {
   beforeAll(async () => {
     login = null;
     kafka = await startTestCluster({ nodes: 3, topics: { old: { partitions: 2, replicas: 1 }, _schemas: {} } });
@@ -159,7 +160,7 @@ describe("without logins", () => {
     await producer.disconnect();
   }
 
-  test("one entry that the cluster refuses stops all, and each is named with its line", async () => {
+  test("one rejected entry stops the whole run, and each rejected entry is reported with its line", async () => {
     const before = await exported();
     const text =
       "topics:\n  good: {}\n  bad: {config: {segment.bytes: 1}}\n  wide: {replicas: 4}\n  old: {partitions: 1}\nacls: [{allow: a, produce: b}]\nsettings: {num.partitions: 2}";
@@ -181,14 +182,14 @@ describe("without logins", () => {
     ["settings: {log.retention.hours: 1}", /topic old: log\.retention\.ms: 1h deletes/],
     ["topics: {old: {config: {retention.bytes: 1KiB}}}", /a partition holds 2/],
     ["topics: {old: {config: {cleanup.policy: compact}}}", /only the last record/],
-  ])("%s needs --delete-records where there are such records", async (text, said) => {
+  ])("%s needs --delete-records if it would delete records", async (text, said) => {
     expect(await apply(text, { dryRun: true })).toMatchObject({ outcome: "planned" });
     await produce(7_200_000);
     expect(await apply(text)).toMatchObject(refused([1, said]));
     expect(await apply(text, { deleteRecords: true })).toMatchObject({ outcome: "applied" });
   });
 
-  test("a shorter retention that deletes nothing yet needs no word, unless a leader is down", async () => {
+  test("a shorter retention that deletes nothing yet needs no consent, unless a leader is down", async () => {
     await produce(7_200_000);
     const text = "topics: {old: {config: {retention.ms: 3h, retention.bytes: 1MiB}}}";
     expect(await apply(text, { dryRun: true })).toMatchObject({ outcome: "planned" });
@@ -196,7 +197,7 @@ describe("without logins", () => {
     expect(await apply(text, { dryRun: true })).toMatchObject(refused([1, /may delete/], [1, /may delete/]));
   });
 
-  test("topics are deleted only with the option and a yes to their list", async () => {
+  test("topics are deleted only with the option and after their list is confirmed", async () => {
     const asked: string[] = [];
     const answer = (yes: boolean) => ({
       deleteTopics: true,
@@ -231,7 +232,7 @@ describe("without logins", () => {
     ]);
   });
 
-  test("a setting that left the file is named, and removed only on request and with care for records", async () => {
+  test("a setting removed from the file is reported, and reset only on request and without silent data loss", async () => {
     await apply("topics: {old: {config: {retention.ms: forever, segment.ms: 1d}}}");
     expect(await apply("topics: [old]")).toMatchObject({
       outcome: "unchanged",
@@ -244,7 +245,7 @@ describe("without logins", () => {
     expect(await exported()).not.toContain("segment.ms");
   });
 
-  test("no topic is deleted beside a document that was not read, nor one that Strimzi leaves alone", async () => {
+  test("no topic is deleted if a document was not read, and an unmanaged Strimzi topic is never deleted", async () => {
     const deleting = { deleteTopics: true, ask: () => Promise.resolve(true) };
     const unread = "topics: [a]\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}";
     expect(await apply(unread, deleting)).toMatchObject(
@@ -255,7 +256,7 @@ describe("without logins", () => {
     expect(await kafka.partitions("old")).toHaveLength(2);
   });
 
-  test("more replicas are a move, of new partitions too, and the records stay", async () => {
+  test("adding replicas reassigns existing and new partitions, and keeps the records", async () => {
     await produce(0);
     const text = "topics: {old: {partitions: 3, replicas: 3}}";
     expect(await apply(text)).toMatchObject({ outcome: "applied", notes: [expect.stringContaining("keys of old")] });
@@ -264,7 +265,7 @@ describe("without logins", () => {
     expect(await apply(text)).toMatchObject({ outcome: "unchanged" });
   });
 
-  test("a failure on the way says what is done, what may be, and what is not; the next run does the rest", async () => {
+  test("a failed run reports completed, uncertain and pending changes, and the next run finishes them", async () => {
     const text = "topics:\n  a: {}\nusers: {b: {password: x}}";
     kafka.fail({ api: "AlterUserScramCredentials", close: true, times: 1 });
     const report = await apply(text, { deleteTopics: true, ask: () => Promise.resolve(true) });
@@ -293,7 +294,7 @@ describe("without logins", () => {
     expect(await apply("topics: [a]")).toMatchObject({ outcome: "applied" });
   });
 
-  test("before an upgrade, replicas are held against the brokers to come, and ACLs need no authorizer yet", async () => {
+  test("before an upgrade, replicas are checked against the planned brokers, and ACLs need no authorizer", async () => {
     const text = "topics: {a: {replicas: 4}, old: {replicas: 4}}\nacls: [{allow: a, produce: b}]";
     expect(await apply(text, { dryRun: true, plannedBrokers: 4 })).toMatchObject({ outcome: "planned" });
     expect(await apply("topics: {a: {replicas: 3}}", { dryRun: true, plannedBrokers: 2 })).toMatchObject(

@@ -1,4 +1,4 @@
-/** More partitions change where keys go, which matters only if the topic has records. */
+/** Adding partitions changes the key-to-partition mapping, which matters only if the topic has records. */
 import { expect, test } from "vitest";
 import { applyFile } from "../../../src/tools/apply/apply.js";
 import { alterAfterAsking } from "../../../src/tools/apply/confirm-topic-change.js";

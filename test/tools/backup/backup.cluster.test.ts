@@ -1,4 +1,4 @@
-/** What a backup reads and sends while the log changes, and the commands for a store. */
+/** What a backup reads and uploads while the log changes, and the commands that manage a backup store. */
 import { expect, test } from "vitest";
 import { Throttle } from "../../../src/tools/backup/throttle.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
@@ -33,7 +33,7 @@ test("a later backup reads and sends only what is new, and leaves out what reten
   expect(await expectRestorable(source, store)).toMatchObject([{ offset: 3, value: "d" }]);
 });
 
-test("an interrupted backup does not count, its files are not sent again, and two may run at once", async () => {
+test("an interrupted backup does not count, its files are reused, and two backups may run concurrently", async () => {
   const { source, store, send } = await stage();
   for (const value of "abcd") await send([value]);
   let puts = 0;
@@ -51,7 +51,7 @@ test("an interrupted backup does not count, its files are not sent again, and tw
   expect(await expectRestorable(source, store)).toHaveLength(4);
 });
 
-test("a topic that was made anew has nothing of its namesake, which an earlier backup still has", async () => {
+test("a recreated topic's backup has none of the old topic's data, which an earlier backup keeps", async () => {
   const { source, store, send } = await stage();
   await send(["old"]);
   const { id } = (await backedUp(source, store)).data;
@@ -126,7 +126,7 @@ test("a key stays deleted although compaction has removed its tombstone between 
   expect(await expectRestorable(source, store)).toHaveLength(2);
 });
 
-test("compaction does not make a backup read again, and takes no key from one that runs", async () => {
+test("compaction does not make a backup reread data, and removes no key from a running backup", async () => {
   const { source, store, put, compactTo } = await compacted(86_400_000);
   await put("a", "1");
   await backedUp(source, store);
@@ -153,7 +153,7 @@ test("compaction does not make a backup read again, and takes no key from one th
   expect(await valuesOf(target)).toEqual(["1", "2", "3", "4", "6", "7"]);
 });
 
-test("verify names a damaged file, a restore refuses it, and --full makes a sound backup", async () => {
+test("verify reports a corrupt file, restore rejects it, and --full creates a valid backup", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   const { id } = (await backedUp(source, store)).data;
@@ -176,7 +176,7 @@ test("verify names a damaged file, a restore refuses it, and --full makes a soun
   expect((await verified(store, id)).text).toContain(".jsonl has a wrong checksum");
 });
 
-test("prune keeps what the remaining backups need, and nothing is removed beside a running backup", async () => {
+test("prune keeps what the remaining backups need, and removes nothing while a backup is running", async () => {
   const { source, store, send } = await stage();
   for (const value of "abc") {
     await send([value]);

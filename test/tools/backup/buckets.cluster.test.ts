@@ -1,4 +1,4 @@
-/** Buckets with locks, versions, archives, and the files of other programs. */
+/** Backups to buckets with object locks, versioning, archive tiers, and files of other programs. */
 import { expect, test } from "vitest";
 import { Throttle } from "../../../src/tools/backup/throttle.js";
 import { readManifest, unreadableFiles } from "../../../src/tools/backup/catalog.js";
@@ -17,7 +17,7 @@ import { memoryBucket } from "./store/memory-bucket.js";
 
 const world = clientWorld();
 
-/** Time that passes only by `step`, which fires the timer that was set last. */
+/** A world whose time advances only through `step`, which fires the most recently set timer. */
 function steppedWorld() {
   let [nowMs, next] = [Date.now(), { delayMs: 0, fn: (): void => undefined }];
   const wallMs = () => nowMs;
@@ -32,7 +32,7 @@ function steppedWorld() {
   return { clock: { wallMs, after } as Clock, random: world.random, wallMs, step };
 }
 
-test("in a write-once bucket a backup runs for ten minutes, is seen all the time, and no longer once it has ended", async () => {
+test("in a write-once bucket, a ten-minute backup is visible as running until it ends", async () => {
   const stepped = steppedWorld();
   const bucket = await memoryBucket({ isWriteOnce: true, wallMs: stepped.wallMs });
   const store = bucket.open();
@@ -49,7 +49,7 @@ test("in a write-once bucket a backup runs for ten minutes, is seen all the time
   expect(await whileRunning(store, stepped, "backup", (running) => running.sees("prune"))).toBe(false);
 });
 
-test("a backup that could not write for minutes says why", async () => {
+test("a backup that cannot write for minutes reports the cause", async () => {
   const [stepped, store] = [steppedWorld(), await folderStore()];
   let puts = 0;
   const failing = altered(store, {
@@ -64,7 +64,7 @@ test("a backup that could not write for minutes says why", async () => {
   await expect(whileRunning(failing, stepped, "backup", work)).rejects.toThrow("for several minutes (it is full)");
 });
 
-test("a write-once bucket takes --full, but nothing else under a stored name, and a refused prune is an error", async () => {
+test("a write-once bucket accepts --full but no changed object, and a rejected prune is an error", async () => {
   const [{ source, send }, bucket] = [await stage(), await memoryBucket({ isWriteOnce: true })];
   await send(["a"]);
   await backedUp(source, bucket.open());
@@ -82,7 +82,7 @@ test("a write-once bucket takes --full, but nothing else under a stored name, an
   await expect(bucket.open().put(file?.key ?? "", Buffer.from("other"))).rejects.toThrow("RetentionPolicyNotMet");
 });
 
-test("archived files are named, and the next backup sends them again", async () => {
+test("archived files are reported, and the next backup uploads them again", async () => {
   const [{ source, send }, bucket] = [await stage(), await memoryBucket()];
   await send(["a"]);
   const { id } = (await backedUp(source, bucket.open())).data;
@@ -117,7 +117,7 @@ test("an archive tier of Intelligent-Tiering is found without reading the object
   expect(bucket.asked.slice(2).sort()).toEqual(["GET ", "GET ", "HEAD cold", "HEAD warm"]);
 });
 
-test("an archived manifest ends neither a list nor a backup, and keeps all files from being pruned", async () => {
+test("an archived manifest fails neither a listing nor a backup, but blocks pruning", async () => {
   const [{ source, send }, bucket] = [await stage(), await memoryBucket()];
   await send(["a"]);
   const old = (await backedUp(source, bucket.open())).data.id;
@@ -132,17 +132,25 @@ test("an archived manifest ends neither a list nor a backup, and keeps all files
   expect((await prune(store, world, { keep: 1 })).text).toContain("1 backup left");
 });
 
-test.each([true, false])("a prune spares what is not ours, and says whether versions stay: %s", async (isVersioned) => {
-  const [{ source }, bucket] = [await stage(), await memoryBucket({ isVersioned })];
-  const store = bucket.open();
-  for (let i = 0; i < 2; i++) await backedUp(source, store);
-  bucket.uploads.add("postgres/base.tar").add(`data/orders/0/${"0".repeat(20)}.${"a".repeat(32)}.log`);
-  bucket.objects.set("running/backup-of-postgres", { body: Buffer.of(), atMs: 0, storageClass: "", isArchived: false });
-  const { text, data } = await prune(store, world, { keep: 1 });
-  expect([data.versioned, text.includes("the bucket has versioning enabled")]).toEqual([isVersioned, isVersioned]);
-  expect([...bucket.uploads]).toEqual(["postgres/base.tar"]);
-  expect(await store.list("running/")).toMatchObject([{ key: "running/backup-of-postgres" }]);
-});
+test.each([true, false])(
+  "a prune keeps the files of other programs, and reports whether versioning is enabled: %s",
+  async (isVersioned) => {
+    const [{ source }, bucket] = [await stage(), await memoryBucket({ isVersioned })];
+    const store = bucket.open();
+    for (let i = 0; i < 2; i++) await backedUp(source, store);
+    bucket.uploads.add("postgres/base.tar").add(`data/orders/0/${"0".repeat(20)}.${"a".repeat(32)}.log`);
+    bucket.objects.set("running/backup-of-postgres", {
+      body: Buffer.of(),
+      atMs: 0,
+      storageClass: "",
+      isArchived: false,
+    });
+    const { text, data } = await prune(store, world, { keep: 1 });
+    expect([data.versioned, text.includes("the bucket has versioning enabled")]).toEqual([isVersioned, isVersioned]);
+    expect([...bucket.uploads]).toEqual(["postgres/base.tar"]);
+    expect(await store.list("running/")).toMatchObject([{ key: "running/backup-of-postgres" }]);
+  },
+);
 
 test("a clock that is ahead of the bucket's does not expire backups early", async () => {
   const [{ source, send }, store] = [await stage(), await folderStore()];

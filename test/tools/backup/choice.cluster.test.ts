@@ -37,27 +37,30 @@ async function twoClusters() {
   return { store, old, next, newer: (await backedUp(next, store, NIGHTLY)).data };
 }
 
-test.each(["this build", "an earlier build"])("offsets of groups are no records in a backup of %s", async (build) => {
-  const { source, store, send } = await stage();
-  const saved = async (kafka: TestCluster) => {
-    await commitAt(kafka, "idle", 0);
-    const { data } = await backedUp(kafka, store, NIGHTLY);
-    expect(data.bytes).toBeGreaterThan(0);
-    if (build !== "this build") await rewrite(store, data.id, { recordBytes: undefined });
-    return data;
-  };
-  await send(["a"]);
-  const lost = await saved(source);
-  await saved(await cluster());
-  expect.soft(await chooseFrom(store, { topics: null }).catch(String)).toMatchObject({ id: lost.id });
-  const removing = prune(store, world, { removeCluster: `${lost.clusterId}`, yes: true, dryRun: true });
-  await expect.soft(removing).rejects.toThrow("no other cluster has a backup with records");
-  await makeAnew(source);
-  await saved(source);
-  expect((await prune(store, world, { keep: 1 })).data.backups).toEqual([]);
-});
+test.each(["this build", "an earlier build"])(
+  "committed group offsets do not count as records in a backup of %s",
+  async (build) => {
+    const { source, store, send } = await stage();
+    const saved = async (kafka: TestCluster) => {
+      await commitAt(kafka, "idle", 0);
+      const { data } = await backedUp(kafka, store, NIGHTLY);
+      expect(data.bytes).toBeGreaterThan(0);
+      if (build !== "this build") await rewrite(store, data.id, { recordBytes: undefined });
+      return data;
+    };
+    await send(["a"]);
+    const lost = await saved(source);
+    await saved(await cluster());
+    expect.soft(await chooseFrom(store, { topics: null }).catch(String)).toMatchObject({ id: lost.id });
+    const removing = prune(store, world, { removeCluster: `${lost.clusterId}`, yes: true, dryRun: true });
+    await expect.soft(removing).rejects.toThrow("no other cluster has a backup with records");
+    await makeAnew(source);
+    await saved(source);
+    expect((await prune(store, world, { keep: 1 })).data.backups).toEqual([]);
+  },
+);
 
-test("an empty newest backup does not hand the restore to an older cluster", async () => {
+test("an empty newest backup does not make a restore silently choose an older cluster", async () => {
   const { store, old, next, newer } = await twoClusters();
   await makeAnew(next);
   await backedUp(next, store);
@@ -68,7 +71,7 @@ test("an empty newest backup does not hand the restore to an older cluster", asy
   expect(await valuesOf(target)).toEqual(["new"]);
 });
 
-test("the notes of a cluster that is passed over are kept", async () => {
+test("a restore still prints the notes about a cluster that it did not choose", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   await backedUp(source, store);
@@ -108,7 +111,7 @@ test("the cluster with the newest records loses its backups only with --yes", as
   expect((await readCatalog(store)).headers).toMatchObject([{ id: old.id }]);
 });
 
-test("a backup that is named is restored although another manifest cannot be read", async () => {
+test("an explicitly named backup is restored although another manifest is unreadable", async () => {
   const { store, old, newer } = await twoClusters();
   const streamed: string[] = [];
   const failing = altered(store, {
@@ -128,7 +131,7 @@ test("a backup that is named is restored although another manifest cannot be rea
   expect(await valuesOf(target)).toEqual(["new"]);
 });
 
-test("a line break in a manifest forges no line among the choices", async () => {
+test("a line break in a manifest cannot inject a line into the list of choices", async () => {
   const { store, old, next } = await twoClusters();
   await rewrite(store, old.id, { clusterId: "a\n  --backup forged" });
   for (const options of ["", "--cluster other"]) {

@@ -1,4 +1,4 @@
-/** A folder that outlives its cluster. */
+/** A backup directory that outlives its cluster. */
 import { expect, test } from "vitest";
 import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
@@ -26,7 +26,7 @@ async function afterLoss() {
   return { store, first, lost, next: await cluster() };
 }
 
-test("nightly backups go on after a restore, and leave those of the lost cluster until they are removed", async () => {
+test("nightly backups continue after a restore, and keep the lost cluster's backups until removed", async () => {
   const { store, first, lost, next } = await afterLoss();
   await restored(next, store);
   const before = await store.list("");
@@ -48,7 +48,7 @@ test("nightly backups go on after a restore, and leave those of the lost cluster
   expect(await valuesOf(third)).toEqual(["a", "b"]);
 });
 
-test("a backup of the new cluster from before the restore is never taken for the lost one", async () => {
+test("a new cluster's backup from before the restore is never mistaken for the lost cluster's", async () => {
   const { store, first, lost, next } = await afterLoss();
   const nightly = `kontiki backup --to ${store.location} --keep 1`;
   expect((await typed(nightly, next, { KONTIKI_ALLOW_OTHER_CLUSTERS: "false" })).code).toBe(1);
@@ -75,7 +75,7 @@ test("a backup of the new cluster from before the restore is never taken for the
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 
-test("the empty backups of a cluster that was set up again under its id do not push out the last with records", async () => {
+test("empty backups of a cluster recreated with the same id do not evict the last backup with records", async () => {
   const { store, first, lost, next } = await afterLoss();
   const ids = [(await backedUp(next, store, NIGHTLY)).data.id, (await backedUp(next, store)).data.id];
   for (const id of ids) {

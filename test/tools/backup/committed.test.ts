@@ -1,4 +1,4 @@
-/** Which stored batches a restore takes, against a model of the transactions. */
+/** Compares the stored batches that a restore selects with a model of the transactions. */
 import { expect, test } from "vitest";
 import { batchesIn, describeChunk } from "../../../src/tools/backup/data-file.js";
 import { chunkKey } from "../../../src/tools/backup/manifest.js";
@@ -10,7 +10,7 @@ import { buildMarker } from "../../../src/protocol/records/control-records.js";
 import { drawsFrom } from "../../draws.js";
 
 test.each(Array.from({ length: 50 }, (_, seed) => seed + 1))(
-  "exactly the transactions that were committed by a time are taken, seed %i",
+  "exactly the transactions that were committed by a given time are selected, seed %i",
   async (seed) => {
     const below = drawsFrom(seed);
     const batches: Uint8Array[] = [];

@@ -1,4 +1,7 @@
-/** A topic that was deleted before the newest backup: what a restore advises, and what a prune says of its last backup. */
+/**
+ * A topic that was deleted before the newest backup: the advice of a restore, and the warning of a prune that removes
+ * the topic's last backup.
+ */
 import { expect, test } from "vitest";
 import { prune } from "../../../src/tools/backup/prune.js";
 import { clientWorld } from "../../broker/server/client.js";
@@ -23,7 +26,7 @@ async function afterDeletion() {
   return { source, store, id, makeAnew };
 }
 
-test("for a topic that was made anew, the advice names the backup of the deleted one", async () => {
+test("for a recreated topic, the advice names the backup of the deleted topic", async () => {
   const { source, store, id, makeAnew } = await afterDeletion();
   await makeAnew();
   await backedUp(source, store);
@@ -32,7 +35,8 @@ test("for a topic that was made anew, the advice names the backup of the deleted
   expect(commandsIn(message).map((one) => one.includes(`--backup ${id}`))).toEqual([true, false, true]);
   expect(commandsIn(await refusal(null))[0]).toBe(commandsIn(message)[0]);
 
-  // A night later the user may as well want the present topic back, so --replace does not lead to the deleted one.
+  // After another backup the user may just as well want to restore the current topic, so the --replace advice no longer
+  // points to the deleted topic.
   await backedUp(source, store);
   expect(commandsIn(await refusal(["orders"])).map((one) => one.includes(id))).toEqual([true, false, false]);
 
@@ -51,7 +55,7 @@ test.each([1, 2])("a topic that the last %i backups lack is offered first", asyn
   expect([await valuesOf(source), await valuesOf(source, "logs")]).toEqual([["a", "b"], ["line"]]);
 });
 
-test("a topic that was made anew after the newest backup is offered under another name", async () => {
+test("a topic that was recreated after the newest backup is offered under another name", async () => {
   const { source, store, id, makeAnew } = await afterDeletion();
   await backedUp(source, store);
   await makeAnew();
@@ -59,7 +63,7 @@ test("a topic that was made anew after the newest backup is offered under anothe
   expect(first).toContain(`--backup ${id} --topic orders --as orders-restored`);
 });
 
-test("a prune names the topic whose last backup it removes, and a restore the other cluster that it falls back on", async () => {
+test("a prune reports removing a topic's last backup, and a restore reports using another cluster's", async () => {
   const { source, store } = await afterDeletion();
   await backedUp(source, store);
   const next = await cluster({ topics: { logs: {}, orders: {} } });

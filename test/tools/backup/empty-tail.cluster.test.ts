@@ -31,13 +31,14 @@ test("a compacted log that ends in empty offsets is backed up to its end, and co
   expect(await third.records("orders")).toEqual(await second.records("orders"));
 });
 
-test("a leader that has no batch for its last offsets is not waited for, and one that is slow is", async () => {
+test("a backup waits for a slow leader, but not for a leader with no batch at its last offsets", async () => {
   const { source, store, send } = await stage();
   for (const value of "ab") await send([value]);
   let [hidesFrom, slowAnswers] = [1n, 0];
   disguise(source)(FetchRequest, FetchResponse, (answer, { topics }) => {
     const offset = topics?.[0]?.partitions?.[0]?.fetchOffset ?? 0n;
-    const share = slowAnswers-- > 0 || offset >= hidesFrom ? 0 : hidesFrom === 1n ? 0.5 : 1; // the batches are of one size
+    // all batches have the same size
+    const share = slowAnswers-- > 0 || offset >= hidesFrom ? 0 : hidesFrom === 1n ? 0.5 : 1;
     const responses = answer.responses.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((one) => ({

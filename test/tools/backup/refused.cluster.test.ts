@@ -1,4 +1,4 @@
-/** Backups of a cluster that does not give everything, and the advice of their messages. */
+/** Backups of a cluster that denies access to some of its data, and the advice in the resulting messages. */
 import { writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
@@ -37,7 +37,7 @@ const credentials = [{ user: "alice", mechanism: "SCRAM-SHA-256", credential }];
 const reserve = (kafka: TestCluster, what: object) =>
   withClient(kafka, (one) => addAcls(one, rulesOf({ allow: ["somebody-else"], ...what, operation: ["read"] })));
 
-test("without a login the records are saved and pruned, and the last backup with the users stays", async () => {
+test("without authentication, records are backed up and pruned, and the last backup with users is kept", async () => {
   const { source, store, send } = await stage();
   const { id } = (await backedUp(source, store)).data;
   const manifest = await readManifest(store, id);
@@ -64,11 +64,11 @@ test("without a login the records are saved and pruned, and the last backup with
   const target = await emptyCluster();
   const { said } = await typed(`kontiki restore --from ${store.location}`, target);
   expect(await valuesOf(target)).toEqual(["a", "b"]);
-  expect((await typed(commandIn(said), source)).code).toBe(0); // it names the target itself
+  expect((await typed(commandIn(said), source)).code).toBe(0); // the command already names the target cluster
   expect(await withClient(target, (one) => describeUserScramCredentials(one, null))).toMatchObject([{ name: "alice" }]);
 });
 
-test("the group of another team does not end the backup of a topic, and is named", async () => {
+test("another team's inaccessible group is reported, and does not fail the backup of a topic", async () => {
   const { source, store, send } = await stage(OPEN);
   await send(["a"]);
   for (const group of ["billing", "payroll"]) await commitAt(source, group, 1);
@@ -92,7 +92,7 @@ test("the group of another team does not end the backup of a topic, and is named
   });
 });
 
-test("each part of the cluster is left out by itself, and only one that may be", async () => {
+test("each inaccessible part of the cluster is omitted separately, and only if --if-allowed lists it", async () => {
   const { source, store } = await stage(OPEN);
   const rules = rulesOf({ allow: ["*"], cluster: true, operation: ["alter"] });
   await withClient(source, (one) => addAcls(one, rules));
@@ -102,7 +102,7 @@ test("each part of the cluster is left out by itself, and only one that may be",
   expect(data.refused.map(({ part }) => part)).toEqual(["users", "quotas", "settings"]);
 });
 
-test("the ACLs that refusals name, one after the other, lead to a whole backup", async () => {
+test("adding the ACLs that successive errors suggest leads to a complete backup", async () => {
   const settings = { ...AUTHORIZER, "super.users": "User:admin" };
   const [kafka, store] = [await cluster({ settings, users: { admin: "admin", saver: "saver" } }), await folderStore()];
   const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin";';
@@ -128,7 +128,7 @@ test("the ACLs that refusals name, one after the other, lead to a whole backup",
   });
 }, 120_000);
 
-test("the commands that a missing and a damaged backup name work as they stand", async () => {
+test("the commands suggested for a missing and for a corrupt backup work as printed", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   const { id } = (await backedUp(source, store)).data;

@@ -198,7 +198,7 @@ describe("restore", () => {
     expect(await valuesOf(target)).toEqual(["own"]);
   });
 
-  test("leaves the offsets of a group whose consumer starts meanwhile", async () => {
+  test("does not change the offsets of a group whose consumer starts during the restore", async () => {
     const { source, store } = await twoBackups();
     for (const group of ["idle", "started"]) await commitAt(source, group, 1);
     await backedUp(source, store);

@@ -1,4 +1,7 @@
-/** What a restore says where it is refused, deletes, or brings less than expected, and where its advice leads. */
+/**
+ * What a restore reports when it is rejected, deletes data or restores less than expected, and whether its advice
+ * works.
+ */
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
@@ -27,7 +30,7 @@ async function afterMistake(options: Parameters<typeof stage>[0] = {}) {
   return { source, store, command };
 }
 
-test("after one topic was deleted, the first advice brings it back, and none deletes a record", async () => {
+test("after a topic is deleted, the first suggested command restores it, and none deletes a record", async () => {
   const { source, command } = await afterMistake();
   const { code, said } = await started(command).ended;
   expect([code, commandsIn(said).length]).toEqual([1, 3]);
@@ -40,7 +43,7 @@ test("after one topic was deleted, the first advice brings it back, and none del
   expect((await started(command).ended).said).toContain("--as payments-restored-2");
 });
 
-test("--replace counts what it deletes, and a no changes nothing", async () => {
+test("--replace counts what it would delete, and declining changes nothing", async () => {
   const { source, store } = await afterMistake();
   const deleted = [{ topic: "payments", partitions: 1, records: 2, uncountedPartitions: 0 }];
   const questions: string[] = [];
@@ -57,7 +60,7 @@ test("--replace counts what it deletes, and a no changes nothing", async () => {
   expect(await valuesOf(source, "payments")).toEqual(["old"]);
 });
 
-test("a script is not asked", async () => {
+test("a script gets no confirmation prompt", async () => {
   const { source, command } = await afterMistake();
   expect((await started(`${command} --replace`).ended).code).toBe(0);
   expect(await valuesOf(source, "payments")).toEqual(["old"]);
@@ -65,7 +68,7 @@ test("a script is not asked", async () => {
 
 const hasScript = process.platform === "linux" && spawnSync("script", ["--version"]).status === 0;
 
-test.runIf(hasScript)("a terminal is asked, unless --yes is given", async () => {
+test.runIf(hasScript)("a terminal gets a confirmation prompt, unless --yes is given", async () => {
   const { source, command } = await afterMistake();
   const onTerminal = (more: string) =>
     started(`script -qec ${quoted(`${command.replace("kontiki", () => PROGRAM)} ${more}`)} /dev/null`);
@@ -78,7 +81,7 @@ test.runIf(hasScript)("a terminal is asked, unless --yes is given", async () => 
   expect(await valuesOf(source, "payments")).toEqual(["old"]);
 });
 
-test("--replace deletes nothing if a file of another topic is damaged", async () => {
+test("--replace deletes nothing if a file of another topic is corrupt", async () => {
   const { source, store } = await afterMistake();
   const { key = "", bytes = 0 } = (await store.list("data/orders/"))[0] ?? {};
   await store.put(key, Buffer.alloc(bytes));
@@ -86,7 +89,7 @@ test("--replace deletes nothing if a file of another topic is damaged", async ()
   expect(await valuesOf(source, "payments")).toEqual(["old", "new"]);
 });
 
-test("--replace deletes nothing for a user who could not end the restore", async () => {
+test("--replace deletes nothing for a user who could not complete the restore", async () => {
   const settings = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": true,
@@ -110,7 +113,7 @@ test("--replace deletes nothing for a user who could not end the restore", async
   expect((await restored(source, store, wanted)).data.complete).toBe(true);
 });
 
-test("a dry run refuses files that are archived, whether the listing shows it or not", async () => {
+test("a dry run rejects archived files, whether or not the listing shows them as archived", async () => {
   const { source, store } = await afterMistake();
   const isData = (key: string) => key.startsWith("data/");
   const listed = altered(store, {
@@ -131,7 +134,7 @@ test("a dry run refuses files that are archived, whether the listing shows it or
   expect(await source.topics()).toEqual(["payments"]);
 });
 
-/** A record for each of these minutes from now, in batches of two. */
+/** Writes one record per timestamp, given in minutes from now, in batches of two. */
 async function withTimes(minutes: readonly number[]) {
   const { source, store, producer } = await stage();
   const nowMs = Date.now();
@@ -141,7 +144,7 @@ async function withTimes(minutes: readonly number[]) {
   return { source, store, wanted: { topics: ["orders"], untilMs: nowMs - 5 * MINUTE_MS } };
 }
 
-test("--until names the records that one fast clock cuts off, and how to get them", async () => {
+test("--until reports the records omitted because of one fast clock, and how to restore them", async () => {
   const { source, store, wanted } = await withTimes([-60, -59, 20, -57, -56, -55, -1]);
   const { data } = await restored(source, store, { ...wanted, as: "earlier" });
   expect(data.topics[0]?.partitions).toEqual([{ partition: 0, start: 0, end: 2, leftOut: 3 }]);
@@ -150,7 +153,7 @@ test("--until names the records that one fast clock cuts off, and how to get the
   expect(await valuesOf(source, "orders-restored")).toHaveLength(7);
 });
 
-test("--replace gives up no living topic for what a fast clock has left, until the backup is named", async () => {
+test("--replace needs --backup to replace a live topic with a log that a fast clock has truncated", async () => {
   const { source, store, wanted } = await withTimes([-60, 20, -58]);
   const message = await messageOf(restored(source, store, { ...wanted, replace: true }));
   await follow(message, source);
@@ -162,7 +165,7 @@ test("--replace gives up no living topic for what a fast clock has left, until t
   expect(await valuesOf(source)).toEqual(["0"]);
 });
 
-test("a time before all records gives empty topics once the backup is named", async () => {
+test("a time before all records restores empty topics only with an explicit --backup", async () => {
   const { source, store, wanted } = await withTimes([-1]);
   const message = await messageOf(restored(source, store, { ...wanted, as: "empty" }));
   const backup = /--backup (\S+)/.exec(message)?.[1];
@@ -171,7 +174,7 @@ test("a time before all records gives empty topics once the backup is named", as
   );
 });
 
-test("records that are seconds out of order are a note, and those in order none", async () => {
+test("records that are seconds out of order produce a note, and ordered records do not", async () => {
   const { source, store, wanted } = await withTimes([-60, -4.9, -5.1, -1]);
   const notesOf = async (untilMs: number) =>
     (await restored(source, store, { ...wanted, untilMs, replace: true, dryRun: true })).data.notes;
@@ -179,7 +182,7 @@ test("records that are seconds out of order are a note, and those in order none"
   expect(await notesOf(wanted.untilMs + MINUTE_MS)).toEqual([]);
 });
 
-test.each([false, true])("a compacted topic is not emptied in silence; an earlier backup: %s", async (hasEarlier) => {
+test.each([false, true])("a compacted topic is not silently emptied; an earlier backup: %s", async (hasEarlier) => {
   const config = {
     "cleanup.policy": "compact",
     "segment.ms": 1_000,
@@ -195,7 +198,7 @@ test.each([false, true])("a compacted topic is not emptied in silence; an earlie
   const untilMs = Date.now() + 1;
   await until(() => expect(Date.now()).toBeGreaterThan(untilMs));
   await send(["b"], { topic: "late" });
-  await put("never read", untilMs + 2_000); // so the next backup reads all again
+  await put("never read", untilMs + 2_000); // makes the next backup read the whole log again
   await put("late", untilMs + 4_000);
   await until(async () => {
     await source.advance("1m");
@@ -222,7 +225,7 @@ test.each([false, true])("a compacted topic is not emptied in silence; an earlie
   expect(await valuesOf(target, "orders-restored")).toEqual(["late"]);
 });
 
-test("a backup of some topics, and groups without their topics, are said to be less than all", async () => {
+test("a restore reports that it is partial for a backup of some topics, or groups without their topics", async () => {
   const { source, store } = await stage({ topics: { orders: {}, payments: {} } });
   await commitAt(source, "billing", 0);
   await backedUp(source, store, { topics: ["orders"] });
@@ -231,7 +234,7 @@ test("a backup of some topics, and groups without their topics, are said to be l
   expect((await restored(target, store)).text).toContain("made with --topic, and has only orders");
 });
 
-test("a setting of the backup that deletes records of living topics is named by a dry run", async () => {
+test("a dry run reports a setting in the backup that would delete records of live topics", async () => {
   const { source, store } = await stage();
   await withClient(source, async (one) => {
     const side = new ClusterClient(one);
@@ -244,7 +247,7 @@ test("a setting of the backup that deletes records of living topics is named by 
   );
 });
 
-test("the command that sets a raised retention back does so", async () => {
+test("the suggested command resets a raised retention", async () => {
   const { store } = await withTimes([-30 * 24 * 60]);
   const target = await emptyCluster();
   await follow((await restored(target, store)).text, target);

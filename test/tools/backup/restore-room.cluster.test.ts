@@ -1,4 +1,4 @@
-/** A restore on a disk that is short of room, and one that is stopped. */
+/** Restores that are short of disk space, or that are interrupted. */
 import { expect, test } from "vitest";
 import { differences } from "../../../src/tools/backup/restore/verify-offsets.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
@@ -24,7 +24,7 @@ import {
 const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 const BOTH = ["keep", "delete"] as const;
 
-/** In files of one batch. */
+/** Makes a backup with one batch per data file. */
 async function backupOf(mebibytes: number) {
   const { source, store } = await stage();
   await fill(source, mebibytes);
@@ -32,7 +32,7 @@ async function backupOf(mebibytes: number) {
   return { source, store };
 }
 
-/** Does something once, before the file of orders-0 with that offset is read. */
+/** Runs `act` once, before the file of orders-0 with that offset is read. */
 function before(store: Store, offset: number, act: () => unknown): Store {
   const acts = [act];
   return altered(store, {
@@ -43,7 +43,7 @@ function before(store: Store, offset: number, act: () => unknown): Store {
   });
 }
 
-test.each(BOTH)("with %s, a backup that is larger than the disk is refused, also by a dry run", async (mode) => {
+test.each(BOTH)("with %s, a backup that is larger than the disk is rejected, even in a dry run", async (mode) => {
   const { store } = await backupOf(15);
   const { kafka } = await smallCluster(mode);
   for (const dryRun of [true, false])
@@ -57,7 +57,7 @@ test.each([
   ["keep", 7.5],
   ["delete", 6.5],
 ] as const)(
-  "with %s, a restore beside a living topic of %d MiB is refused, and --replace has its room",
+  "with %s, a restore next to a live topic of %d MiB is rejected, but --replace reuses its space",
   async (mode, size) => {
     const [{ kafka }, store] = [await smallCluster(mode, { orders: {} }), await folderStore()];
     await fill(kafka, size);
@@ -73,7 +73,7 @@ test.each([
   },
 );
 
-test("records that come near the reserve are not handed to retention under pressure", async () => {
+test("a restored topic that comes close to the disk reserve is exempt from deletion under pressure", async () => {
   const { source, store } = await backupOf(13);
   const { kafka: target, volume } = await smallCluster("delete");
   expect((await restored(target, store, { dryRun: true })).text).toContain("close to the disk reserve");
@@ -86,7 +86,7 @@ test("records that come near the reserve are not handed to retention under press
   expect((await target.settings("orders"))[UNDER_PRESSURE]).toBe("delete");
 });
 
-test("--no-size-check restores a backup that is only too large with its aborted records", async () => {
+test("--no-size-check restores a backup that is too large only if its aborted records are counted", async () => {
   const { source, store, send } = await stage();
   const { producer } = await producerOf(client(source), { transactionalId: "till", idempotent: true });
   const transaction = await producer.transaction();
@@ -100,30 +100,33 @@ test("--no-size-check restores a backup that is only too large with its aborted 
   expect(await valuesOf(kafka)).toEqual(["a"]);
 });
 
-test("with room to spare a topic gets the cluster's retention under pressure, and no note", async () => {
+test("with enough disk space, a topic gets the cluster's retention under pressure, without a note", async () => {
   const { store } = await backupOf(1);
   const { kafka } = await smallCluster("delete");
   expect((await restored(kafka, store)).data.notes).toEqual([]);
   expect((await kafka.settings("orders"))[UNDER_PRESSURE]).toBe("delete");
 });
 
-test.each(BOTH)("with %s, a restore says that it waits for a disk, pushes nothing out, and goes on", async (mode) => {
-  const { source, store } = await backupOf(4);
-  const { kafka: target, volume } = await smallCluster(mode, { living: {} });
-  await fill(target, 6, "living");
-  const line = silentLine();
-  const shrinking = before(store, 0, () => volume.leaveFree(5 * MIB));
-  const restoring = withClient(target, (one) => restore(one, shrinking, { topics: null }, line));
-  await until(() =>
-    expect(line.warnings.join()).toMatch(/waiting for disk space: not enough disk space .* of broker 1/),
-  );
-  volume.leaveFree(Infinity);
-  expect((await restoring).data.complete).toBe(true);
-  await expectEqual({ source, target });
-  expect(await valuesOf(target, "living")).toHaveLength(24);
-});
+test.each(BOTH)(
+  "with %s, a restore reports that it waits for disk space, evicts no records, and resumes",
+  async (mode) => {
+    const { source, store } = await backupOf(4);
+    const { kafka: target, volume } = await smallCluster(mode, { living: {} });
+    await fill(target, 6, "living");
+    const line = silentLine();
+    const shrinking = before(store, 0, () => volume.leaveFree(5 * MIB));
+    const restoring = withClient(target, (one) => restore(one, shrinking, { topics: null }, line));
+    await until(() =>
+      expect(line.warnings.join()).toMatch(/waiting for disk space: not enough disk space .* of broker 1/),
+    );
+    volume.leaveFree(Infinity);
+    expect((await restoring).data.complete).toBe(true);
+    await expectEqual({ source, target });
+    expect(await valuesOf(target, "living")).toHaveLength(24);
+  },
+);
 
-test("a restore that is stopped while it waits says what is left, and the rest needs only its own room", async () => {
+test("a restore stopped while waiting reports what is left, and resuming needs space only for that", async () => {
   const { source, store } = await backupOf(10);
   const { kafka: target, volume } = await smallCluster("keep");
   const line = silentLine();
@@ -138,14 +141,14 @@ test("a restore that is stopped while it waits says what is left, and the rest n
   await expectEqual({ source, target });
 });
 
-test("SIGTERM stops a restore at once, and the command that it names goes on in the same cluster", async () => {
+test("SIGTERM stops a restore immediately, and the suggested command resumes it in the same cluster", async () => {
   const { source, store, send } = await stage();
   for (const value of "ab") await send([value]);
   await commitAt(source, "billing", 1);
   await backedUp(source, store, { chunkBytes: 1 });
   const target = await emptyCluster();
   const where = `--from ${quoted(store.location)} --bootstrap ${target.bootstrap.join(",")}`;
-  const run = started(`kontiki restore ${where} --throttle 1`); // a file takes a minute
+  const run = started(`kontiki restore ${where} --throttle 1`); // each file takes a minute at this rate
   await until(async () => expect(await valuesOf(target)).toEqual(["a"]));
   run.child.kill("SIGTERM");
   const { code, said } = await run.ended;
@@ -158,7 +161,7 @@ test("SIGTERM stops a restore at once, and the command that it names goes on in 
   expect(await target.settings("orders")).toMatchObject({ "retention.ms": "604800000" });
 });
 
-test("records that go after retention is back on make the restore fail", async () => {
+test("a restore fails if records are deleted after it has re-enabled retention", async () => {
   const { source, store, send } = await stage();
   for (const value of "abc") await send([value]);
   await commitAt(source, "billing", 1);

@@ -1,4 +1,4 @@
-/** For tests of restores: the real command line, the commands that its messages name, and clusters with a small disk. */
+/** Helpers for restore tests: the real CLI, the commands that its messages suggest, and clusters with a small disk. */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { expect, onTestFinished, vi } from "vitest";
@@ -10,7 +10,7 @@ import { client, cluster, producerOf } from "../../testing/kit/stage.js";
 export const MIB = 2 ** 20;
 export const PROGRAM = `${quoted(process.execPath)} ${quoted(`${process.cwd()}/dist/main.js`)}`;
 
-/** Runs a command as it was printed, in a shell. @param at the cluster that it finds by default */
+/** Runs a command in a shell, exactly as it was printed. @param at the command's default cluster */
 export function started(command: string, at?: TestCluster) {
   const env = { ...process.env, KONTIKI_BOOTSTRAP: at?.bootstrap.join(",") };
   const child = spawn("sh", ["-c", `exec ${command.replace(/^kontiki/, () => PROGRAM)}`], { env });
@@ -24,7 +24,7 @@ export function started(command: string, at?: TestCluster) {
 export const commandsIn = (text: string): readonly string[] =>
   Array.from(text.matchAll(/"(kontiki [^"]*)"/g), ([, command = ""]) => command);
 
-/** Runs the nth command that a message names, which has to succeed. @returns what it has printed */
+/** Runs the nth command that a message suggests, and expects it to succeed. @returns the command's output */
 export async function follow(message: string, at?: TestCluster, nth = 0): Promise<string> {
   const { code, said } = await started(commandsIn(message)[nth] ?? "false", at).ended;
   expect(code, `${message}\n${said}`).toBe(0);
@@ -41,7 +41,7 @@ export async function smallCluster(underPressure: "keep" | "delete", topics: Tes
   return { kafka, volume };
 }
 
-/** Four records and batches for each MiB. */
+/** Writes four single-record batches per MiB. */
 export async function fill(kafka: TestCluster, mebibytes: number, topic = "orders"): Promise<void> {
   const { send } = await producerOf(client(kafka));
   for (let i = 0; i < 4 * mebibytes; i++) await send([randomBytes(MIB / 8).toString("hex")], { topic });

@@ -28,7 +28,7 @@ test("an empty cluster with fewer brokers gets the same records, offsets, settin
   expect(await offsetsIn(target)).toEqual({ "billing orders-0": 1, "ahead orders-0": 2 });
 });
 
-test("transactions that run during backups are whole, with the offsets that they commit, at any time", async () => {
+test("transactions that run during backups are restored atomically with their offsets, for any time", async () => {
   const settings = { "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2 };
   const { source, store, send } = await stage({ nodes: 3, settings, topics: { orders: {}, out: { partitions: 3 } } });
   await send(Array.from({ length: 200 }, String));
@@ -48,7 +48,8 @@ test("transactions that run during backups are whole, with the offsets that they
     }
   })();
   await until(() => expect(times.length).toBeGreaterThan(3));
-  const slow = source.fail({ api: "OffsetFetch", delay: 700 }); // time for commits between offsets and ends
+  // lets transactions commit between the reads of the group offsets and the end offsets
+  const slow = source.fail({ api: "OffsetFetch", delay: 700 });
   const ids: string[] = [];
   for (let i = 0; i < 2; i++) ids.push((await backedUp(source, store, { chunkBytes: 4_000 })).data.id);
   slow.clear();
@@ -59,7 +60,8 @@ test("transactions that run during backups are whole, with the offsets that they
   const commitTimes = logs
     .map(({ chunks }) => chunks.find((one) => one.firstCommitMs !== null)?.firstCommitMs ?? [])
     .flat();
-  expect(commitTimes).toEqual(Array.from({ length: 4 }, () => commitTimes[0])); // three partitions, and the offsets
+  // three data partitions and the offsets partition
+  expect(commitTimes).toEqual(Array.from({ length: 4 }, () => commitTimes[0]));
 
   const choices = [...ids.map((backup) => ({ backup })), { untilMs: (times[2] ?? 0) - 1 }];
   for (const choice of choices) {
@@ -74,7 +76,7 @@ test("transactions that run during backups are whole, with the offsets that they
   }
 });
 
-test("--until cuts within a batch, and --as leaves the living topic and its group alone", async () => {
+test("--until can end within a batch, and --as does not change the live topic or its group", async () => {
   const { source, store, producer } = await stage();
   const nowMs = Date.now();
   const messages = [-3, -2, -1].map((i) => ({ value: String(i), timestamp: String(nowMs + i * 1_000) }));
@@ -95,12 +97,12 @@ test("--until cuts within a batch, and --as leaves the living topic and its grou
   expect(await valuesOf(source)).toEqual(["-3"]);
 });
 
-test("an interrupted restore goes on, and moves no group back", async () => {
+test("an interrupted restore resumes, and rewinds no group's offsets", async () => {
   const { source, store, send } = await stage();
   for (const value of "abcd") await send([value]);
   await commitAt(source, "billing", 1);
   await backedUp(source, store, { chunkBytes: 1 });
-  const target = await cluster(); // has the topic, without records
+  const target = await cluster(); // the topic exists here, but is empty
   const failing = altered(store, {
     get: (key) =>
       key.includes("02.") && key.startsWith("data/orders") ? Promise.reject(new Error("cut")) : store.get(key),
@@ -130,9 +132,9 @@ test("a retention that an operator sets during a restore is kept", async () => {
   expect(await target.settings("orders")).toMatchObject({ "retention.ms": "9000000000" });
 }, 40_000);
 
-test("a backup and a restore outlast a change of leader", async () => {
+test("a backup and a restore survive a leader change", async () => {
   const { source, store, send } = await stage({ nodes: 3 });
-  for (let i = 0; i < 8; i++) await send([String(i).repeat(900_000)]); // more than one fetch
+  for (let i = 0; i < 8; i++) await send([String(i).repeat(900_000)]); // more data than one fetch returns
   const target = await emptyCluster({ nodes: 3 });
   const moves = [() => source.moveLeader("orders", 0)];
   const moving = altered(store, {
@@ -150,7 +152,7 @@ test("a backup and a restore outlast a change of leader", async () => {
   expect(await expectEqual({ source, target })).toHaveLength(8);
 });
 
-test("retention does not delete what was just restored, unless it is told to", async () => {
+test("retention does not delete newly restored records, unless that is requested", async () => {
   const { source, store, producer } = await stage({ topics: { orders: { config: { "retention.ms": 86_400_000 } } } });
   await producer.send({ topic: "orders", messages: [{ value: "old", timestamp: String(Date.now() - 864_000_000) }] });
   await backedUp(source, store);
@@ -164,7 +166,7 @@ test("retention does not delete what was just restored, unless it is told to", a
   expect([await valuesOf(target), await valuesOf(target, "same")]).toEqual([["old"], []]);
 });
 
-test("times are read as people type them", () => {
+test("times are parsed in the formats that people type", () => {
   expect(moment("2026-12-22 10:00+01:00")).toEqual({ sinceMs: Date.UTC(2026, 11, 22, 9), isLocal: false });
   expect(moment("2026-12-22T10:00")).toMatchObject({ isLocal: true });
   expect([moment("-2h"), moment("1798761599")]).toMatchObject([{ agoMs: 7_200_000 }, { sinceMs: 1_798_761_599_000 }]);

@@ -1,4 +1,4 @@
-/** What keeps a backup, a prune or a restore from losing or changing something unasked. */
+/** Safeguards that keep a backup, a prune or a restore from losing or changing data unexpectedly. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";
@@ -37,7 +37,7 @@ const setRetention = (kafka: TestCluster, value: string | null) =>
     await configure(side, null, new Map([["log.retention.ms", value]])).finally(() => side.close());
   });
 
-/** Later than all before, and earlier than all after. */
+/** Returns a timestamp strictly between everything that happens before and after the call. */
 async function aMoment(): Promise<number> {
   await world.clock.sleep(5);
   const nowMs = Date.now();
@@ -45,7 +45,7 @@ async function aMoment(): Promise<number> {
   return nowMs;
 }
 
-/** Stores a backup once more, as of another time. */
+/** Stores a copy of a backup with a different timestamp. */
 async function again(store: Store, id: string, changes: Partial<Header> & { pointMs: number }) {
   const manifest = await readManifest(store, id);
   const header = { ...manifest.header, ...changes, id: idFor(changes.pointMs, "abcd") };
@@ -53,7 +53,7 @@ async function again(store: Store, id: string, changes: Partial<Header> & { poin
   return header.id;
 }
 
-test("an --until before all records is refused, and the living topic stays", async () => {
+test("an --until before all records is rejected, and the live topic is kept", async () => {
   const { source, store, send } = await stage();
   const untilMs = (await aMoment()) - 365 * 86_400_000;
   await send(["a", "b"]);
@@ -64,7 +64,7 @@ test("an --until before all records is refused, and the living topic stays", asy
   expect(await source.records("orders")).toHaveLength(2);
 });
 
-test("--until names records that were deleted since, and refuses if none is left or the topic is another", async () => {
+test("--until reports records deleted since then, and fails if none is left or the topic was recreated", async () => {
   const { source, store, send } = await stage();
   await send(["a", "b"]);
   const { id } = (await backedUp(source, store)).data;
@@ -99,7 +99,7 @@ test("--until names records that were deleted since, and refuses if none is left
   expect(await valuesOf(source)).toEqual(["a", "b"]);
 });
 
-test("a backup without a part displaces no complete one, and a topic that is filled loses its own settings", async () => {
+test("a partial backup evicts no complete backup, and a restore resets an empty topic's overrides", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   await commitAt(source, "billing", 1);
@@ -117,7 +117,7 @@ test("a backup without a part displaces no complete one, and a topic that is fil
   expect(await target.settings("orders")).toMatchObject({ "cleanup.policy": "delete" });
 });
 
-test("neither a backup with warnings nor one from the future pushes out a sound one", async () => {
+test("neither a backup with warnings nor a backup from the future evicts a good backup", async () => {
   const { source, store } = await stage();
   const { id, pointMs } = (await backedUp(source, store)).data;
   const flawed = await again(store, id, { pointMs: pointMs + 1, warnings: ["keys may be missing"] });
@@ -131,7 +131,7 @@ test("neither a backup with warnings nor one from the future pushes out a sound 
   expect((await readCatalog(store)).headers.at(-1)?.id).toBe(last);
 });
 
-test("a refused restore changes no setting, and a second run adds none to a living cluster", async () => {
+test("a rejected restore changes no setting, and a second run adds no setting to a live cluster", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   await setRetention(source, "999999999");
@@ -148,7 +148,7 @@ test("a refused restore changes no setting, and a second run adds none to a livi
   expect(warnings).toEqual([expect.stringContaining("--with settings")]);
 });
 
-test("no manifest stays that cannot be read, or whose files a prune may have taken", async () => {
+test("a backup leaves no manifest that is unreadable, or whose files a prune may have removed", async () => {
   const { source, store, send } = await stage();
   for (const slow of ["data/", "backups/"]) {
     await send(["a"]);
@@ -167,7 +167,7 @@ test("no manifest stays that cannot be read, or whose files a prune may have tak
   expect(() => encodeManifest(manifest, encodeManifest(manifest).length - 1)).toThrow("--full to merge");
 });
 
-test("a restored tombstone outlasts the older values that come back with it", async () => {
+test("a restored tombstone outlives the older values that are restored with it", async () => {
   const config = { "cleanup.policy": "compact", "segment.ms": 1_000, "min.cleanable.dirty.ratio": 0 };
   const { source, store, producer } = await stage({ topics: { orders: { config } } });
   let timestamp = Date.now();
@@ -217,7 +217,7 @@ test("an anonymous client gets no credentials, though the authorizer allows it e
   expect((await backedUp(source, store, { without: ["users"] })).data.users).toBeNull();
 });
 
-test("a commit whose marker cannot be written is named, and the backup that waits for it holds no other", async () => {
+test("a commit whose marker cannot be written is reported, and the waiting backup blocks no other commit", async () => {
   const settings = { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 };
   const topics = { orders: {}, weak: { replicas: 3, config: { "min.insync.replicas": 3 } } };
   const { source, store } = await stage({ nodes: 3, settings, topics });

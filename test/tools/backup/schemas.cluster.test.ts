@@ -1,4 +1,4 @@
-/** The schema registry comes along with a backup and with a copy. */
+/** Backups and copies include the schema registry. */
 import { expect, test } from "vitest";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
@@ -21,7 +21,7 @@ async function ask(kafka: TestCluster, path: string, schema?: string): Promise<{
 const register = (kafka: TestCluster, subject: string, schema: string) =>
   ask(kafka, `/subjects/${subject}/versions`, schema);
 
-test("after a restore, and after a copy, old records are read through their schema and ids go on", async () => {
+test("after a restore or a copy, old records decode with their schema, and schema ids continue", async () => {
   const { source, store } = await stage({ schemas: true });
   await register(source, "notes-value", '"string"');
   expect(await register(source, "orders-value", ORDER)).toMatchObject({ id: 2 });
@@ -47,7 +47,7 @@ test("after a restore, and after a copy, old records are read through their sche
   }
 });
 
-test("a topic that demands schemas is brought with its older records, and a copy says what it demands", async () => {
+test("a topic with schema validation keeps its older records, and a copy warns about the setting", async () => {
   const { source, store, producer } = await stage({ schemas: true });
   await producer.send({ topic: "orders", messages: [{ value: "from before the demand" }] });
   const demand = { type: "topic", name: "orders", configs: [["confluent.value.schema.validation", "true"]] } as const;
@@ -61,7 +61,7 @@ test("a topic that demands schemas is brought with its older records, and a copy
   expect(warnings).toContainEqual(expect.stringContaining("confluent.value.schema.validation"));
 });
 
-test("a backup has the schemas that were registered until the other topics' ends were read", async () => {
+test("a backup includes the schemas registered before the other topics' end offsets were read", async () => {
   const { source } = await stage({ schemas: true });
   await register(source, "orders-value", ORDER);
   let count = 0;

@@ -1,4 +1,4 @@
-/** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
+/** Backup and restore of users, ACLs, quotas and settings, and the permissions that the backup APIs require. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/commit-holds.js";
 import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
@@ -32,7 +32,7 @@ const held = (one: KafkaClient, forMs: number) =>
 const errorOf = async (asked: Promise<{ errorCode: number } | null>) => errorName((await asked)?.errorCode ?? -1);
 const RULE = { type: "cluster", pattern: "literal", name: "kafka-cluster", permission: "allow", host: "*" } as const;
 
-test("passwords, ACLs, quotas and settings come back, but not into a cluster that is in use", async () => {
+test("passwords, ACLs, quotas and settings are restored, but not into a cluster that is in use", async () => {
   const [source, store] = [await cluster({ settings, users: { admin: "old", alice: "secret" } }), await folderStore()];
   const admin = await logIn(source, "admin", "old");
   await addAcls(admin, [{ ...RULE, operation: "describe-configs", principal: "User:alice" }]);
@@ -66,7 +66,7 @@ test("passwords, ACLs, quotas and settings come back, but not into a cluster tha
   });
 });
 
-test("a commit waits for a hold, which ends with its connection or its time", async () => {
+test("a commit waits for a commit hold, which ends when its connection closes or it times out", async () => {
   const kafka = await cluster();
   const { producer } = await producerOf(client(kafka), { transactionalId: "till", idempotent: true });
   const transaction = await producer.transaction();
@@ -90,7 +90,7 @@ test("a commit waits for a hold, which ends with its connection or its time", as
   await committing;
 });
 
-test("the rights that the manual lists are enough", async () => {
+test("the permissions that the manual lists are sufficient", async () => {
   const [kafka, store] = [
     await cluster({ settings, users: { admin: "a", saver: "s", healer: "h" } }),
     await folderStore(),

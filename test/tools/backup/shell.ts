@@ -5,7 +5,7 @@ import type { TestCluster } from "../../../src/testing.js";
 
 const MAIN = join(__dirname, "../../../dist/main.js");
 
-/** @returns the exit code, and both outputs */
+/** @returns the exit code, and stdout and stderr combined */
 export function typed(line: string, kafka: Pick<TestCluster, "bootstrap">, variables: NodeJS.ProcessEnv = {}) {
   const script = `kontiki() { "${process.execPath}" "${MAIN}" "$@"; }; ${line}`;
   const env = { PATH: process.env.PATH, KONTIKI_BOOTSTRAP: kafka.bootstrap.join(","), ...variables };
@@ -17,7 +17,7 @@ export function typed(line: string, kafka: Pick<TestCluster, "bootstrap">, varia
   });
 }
 
-/** The first command that a message names. */
+/** The first command that a message suggests. */
 export function commandIn(message: string): string {
   const command = /"(kontiki [^"]*)"/.exec(message)?.[1];
   if (command === undefined) throw new Error(`no command in: ${message}`);

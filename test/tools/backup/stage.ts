@@ -1,4 +1,4 @@
-/** Backups of test clusters, in a folder that ends with the test. */
+/** Backups of test clusters, in a directory that is removed when the test ends. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ export function folderStore(): Promise<Store> {
   return openStore(folder);
 }
 
-/** The same store, with other calls. */
+/** Returns the store with some methods replaced. */
 export const altered = (store: Store, calls: Partial<Store>): Store => ({
   location: store.location,
   put: (key, content) => store.put(key, content),
@@ -63,7 +63,7 @@ export const commitAt = (kafka: TestCluster, group: string, offset: number) =>
     withCoordinator(one, group, (at) => commit(at, group, [{ topic: "orders", partition: 0, offset, metadata: "m" }])),
   );
 
-/** By `group topic-partition`. */
+/** Returns the committed offsets, keyed by `group topic-partition`. */
 export async function offsetsIn(kafka: TestCluster) {
   const all = (await kafka.groups()).flatMap(({ id, offsets }) =>
     offsets.map(({ topic, partition, offset }) => [`${id} ${topic}-${partition}`, offset] as const),

@@ -1,4 +1,4 @@
-/** A newer backup on top of an older one. */
+/** Restoring a newer backup on top of an older one. */
 import { expect, test } from "vitest";
 import { createAcls, deleteAcls, describeAcls } from "../../../src/client/admin/acls.js";
 import { alterClientQuotas, describeClientQuotas } from "../../../src/client/admin/quotas.js";
@@ -30,7 +30,7 @@ import {
 const cutAt = (kafka: TestCluster, offset: number) =>
   withClient(kafka, (one) => deleteRecords(one, [{ topic: "orders", partition: 0, offset }]));
 
-/** It notes the size of each data file that is read, and fails after so many. */
+/** Wraps a store to record the size of each data file that is read, and to fail after `most` reads. */
 function counting(store: Store, most = Infinity) {
   const sizes: number[] = [];
   const get = async (key: string) => {
@@ -41,7 +41,7 @@ function counting(store: Store, most = Infinity) {
   return { sizes, store: altered(store, { get }) };
 }
 
-test("only new files are read, also when the older backup is pruned; an older backup and a producer are refused", async () => {
+test("only new files are read, even after a prune; an older backup or foreign records are rejected", async () => {
   const { source, store, send } = await stage();
   const target = await emptyCluster();
   for (const value of "abc") await send([value]);
@@ -69,7 +69,7 @@ test("only new files are read, also when the older backup is pruned; an older ba
   expect(await valuesOf(target)).toEqual([..."abcde", "foreign"]);
 });
 
-test("without --standby nothing is deleted; a transaction that was left out and a new namesake are refused", async () => {
+test("without --standby nothing is deleted; an omitted transaction or a recreated topic is rejected", async () => {
   const { source, store, send } = await stage();
   const target = await emptyCluster();
   await send(["a", "b"]);
@@ -92,7 +92,7 @@ test("without --standby nothing is deleted; a transaction that was left out and 
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 
-test("retention takes neither the records that only the older backup had, nor any of a standby", async () => {
+test("retention deletes neither the records that only the older backup had, nor a standby's records", async () => {
   const config = { "retention.ms": 3_600_000, "retention.bytes": 2 ** 20 };
   const { source, store, producer } = await stage({ topics: { orders: { config } } });
   const [target, standby] = [await emptyCluster(), await emptyCluster()];
@@ -191,7 +191,7 @@ test("a standby follows users, ACLs and quotas, and keeps its own", async () => 
   await logIn(target, "ann", "new");
 });
 
-test("a key whose tombstone is in no backup is refused, and --replace mends it", async () => {
+test("a key whose tombstone is in no backup fails the restore, and --replace fixes it", async () => {
   const config = {
     "cleanup.policy": "compact",
     "segment.ms": 1_000,
@@ -218,7 +218,7 @@ test("a key whose tombstone is in no backup is refused, and --replace mends it",
 });
 
 test.each([1, 4, 13])(
-  "under compaction a standby has the keys of the source, or is refused for one, seed %i",
+  "under compaction a standby has the source's keys, or the restore fails over a key, seed %i",
   async (seed) => {
     let state = seed * 7_919;
     const below = (n: number) => (state = (state * 48_271) % 2_147_483_647) % n;
@@ -259,7 +259,8 @@ test.each([1, 4, 13])(
         return restored(standby, store, { standby: true, replace: true });
       });
       expect(data.problems).toEqual([]);
-      // A deleted key that is written again behind an open transaction keeps its old value until that ends.
+      // A deleted key that is written again after an open transaction began keeps its old value until the transaction
+      // ends.
       await until(async () => {
         const [found, wanted] = [await keysIn(standby), await keysIn(source)];
         expect(found).toEqual(open === null ? wanted : { ...found, ...wanted });
@@ -272,7 +273,7 @@ test.each([1, 4, 13])(
   },
 );
 
-test("keys are compared where compaction has left no batch from before the seam on", () => {
+test("keys are compared if compaction has left no batch at or after the offset where a restore resumes", () => {
   const topic = { settings: [{ name: "delete.retention.ms", value: "0", isOwn: true }] } as unknown as StoredTopic;
   const log = { topic: "orders", partition: 0, start: 0, end: 2, chunks: [] };
   expect([1, 2].map((at) => mayMissTombstone(topic, log, at, 1_000))).toEqual([true, false]);

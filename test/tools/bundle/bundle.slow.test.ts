@@ -1,4 +1,4 @@
-/** A support bundle of three nodes in simulated time, which fall ill one after the other. */
+/** A support bundle of three nodes that fail one after the other, in simulated time. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { collect } from "../../../src/tools/bundle/bundle.js";
 import { bundleText } from "../../../src/tools/bundle/format-support-bundle.js";
@@ -24,7 +24,7 @@ async function bundle(withinMs: number) {
   return { section, text: bundleText(found) };
 }
 
-test("with a dead node, what it has left unhealthy comes first and is explained, and lists are cut", async () => {
+test("with a dead node, the resulting problems come first and are explained, and lists are truncated", async () => {
   live.down(3);
   await live.until("partitions have lost their leader", () => [0, 1, 2].some((i) => live.leaderOf("wide", i) === null));
   const { section, text } = await bundle(20_000);
@@ -36,7 +36,7 @@ test("with a dead node, what it has left unhealthy comes first and is explained,
   expect(section("events").text).toContain("node 3 was fenced");
 });
 
-test("with a frozen node too, and so without a quorum, it has what the last node knows", async () => {
+test("with a frozen node too, and thus no quorum, the bundle has the state of the remaining node", async () => {
   live.cluster.node(2).machine.freeze();
   const { section, text } = await bundle(19_000);
   expect(text).toContain("the metadata quorum has no leader");
@@ -44,7 +44,7 @@ test("with a frozen node too, and so without a quorum, it has what the last node
   for (const name of ["status", "topics", "disks", "settings"]) expect(section(name).text, name).not.toBe("");
 });
 
-test("what does not come in time is named, and the rest is there", async () => {
+test("parts that time out are reported, and the rest is included", async () => {
   const { section, text } = await bundle(2_000);
   expect(section("settings").missing).toContain("node 2: no response within 2 s (--timeout)");
   expect(section("settings").text).toMatch(/\nnode\.id +1 +file +1\n/);

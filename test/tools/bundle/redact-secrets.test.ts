@@ -1,4 +1,4 @@
-/** What is taken out of a support bundle, and what must stay. */
+/** What is redacted from a support bundle, and what must be kept. */
 import { type Config } from "../../../src/client/admin/configs.js";
 import { expect, test } from "vitest";
 import { HIDDEN, scrubbed, scrubbedData, shownValue } from "../../../src/tools/bundle/redact-secrets.js";
@@ -23,7 +23,7 @@ test.each([
   "cut off: -----BEGIN EC PRIVATE KEY-----\nMIIEvQIBADANBgkqS3CR3T",
   `${"x".repeat(40_000)}S3CR3T`,
   "the login with own-S3CR3T failed",
-])("no secret is left of %.70s", (text) => {
+])("no secret remains in %.70s", (text) => {
   expect(scrubbed(text, ["own-S3CR3T"])).not.toContain("S3CR3T");
   expect(JSON.stringify(scrubbedData({ a: [{ [text]: text }] }, ["own-S3CR3T"]))).not.toContain("S3CR3T");
 });
@@ -36,7 +36,7 @@ test.each([
   "cannot describe topic token: TOPIC_AUTHORIZATION_FAILED",
   'kafka_log_size{topic="secrets",partition="3"} 12',
   "kafka is down",
-])("%s stays", (text) => expect(scrubbed(text, ["kafka"])).toBe(text));
+])("%s is not redacted", (text) => expect(scrubbed(text, ["kafka"])).toBe(text));
 
 test("control characters cannot move a reader's cursor", () => {
   expect(scrubbed("a\u001b[2Jb\rc\nd")).toBe("a\ufffd[2Jb\ufffdc\nd");

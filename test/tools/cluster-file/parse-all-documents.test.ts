@@ -1,4 +1,4 @@
-/** Several files, folders and documents, and Strimzi's resources. */
+/** Several files, directories and documents, and Strimzi's resources. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -33,12 +33,12 @@ test.each([
   ["cat of files from Windows", [`\ufeff${A}\ufeff${B}`.replaceAll("\n", "\r\n")]],
   ["cat of JSON", [`{"topics": {"a": {"replicas": 2}}}\n{\n"topics": ["b"]\n}\n`, A]],
   ["Strimzi beside ours", [A, kafkaTopic("b", "") + kafkaTopic("other", "{topicName: a, replicas: 2}")]],
-])("%s add up", (_, texts) => {
+])("%s are merged", (_, texts) => {
   expect(said(...texts)).toBe("");
   expect(meaningOf(load(...texts).file)).toBe(BOTH);
 });
 
-test("a document said twice means the same", () =>
+test("repeating a document does not change the result", () =>
   expect(meaningOf(fileOf(SAMPLE + SAMPLE))).toBe(meaningOf(fileOf(SAMPLE))));
 
 test.each([
@@ -60,11 +60,11 @@ test.each([
     kafkaUser("u", "{quotas: {requestPercentage: 2}}"),
     "b:3: quota of user u: request_percentage is 2 here, but 1 in a:1",
   ],
-])("files that disagree are refused with both places: %#", (a, b, expected) =>
+])("conflicting files are rejected with both locations: %#", (a, b, expected) =>
   expect(said(a, b)).toBe(`${expected}: use the same value in both, or remove one`),
 );
 
-test("a file that is wrong anyway has all its doubtful settings named, however many other errors come first", () => {
+test("an invalid file has all its questionable settings reported, however many errors precede them", () => {
   const many = Array.from({ length: 30 }, (_, i) => `  t${i}: {config: {message.format.version: "3.0"}}\n`).join("");
   const last = "  z:\n    config:\n      message.downconversion.enable: true\n      vendor.tier: hot\n";
   const lines = said(`topics:\n  a: {config: {cleanup.polcy: x, retention.hours: 1}}\n${many}${last}`).split("\n");
@@ -76,7 +76,7 @@ test("a file that is wrong anyway has all its doubtful settings named, however m
   ]);
 });
 
-test("a folder gives its files, with passwords beside each, and says what it skips", () => {
+test("a directory yields its files, with password files next to each, and skipped files are reported", () => {
   const users = "users: {u: {passwordFrom: {file: u.password}}}";
   const files = { "a.yml": A, "B.YAML": B, "README.md": "", ".hidden.yaml": "[", more: A };
   const folder = folderWith({ ...files, "team/u.yaml": users, "team/u.password": "secret\n" });
@@ -92,12 +92,12 @@ test.each([
     { "a.yaml": A, "b.yaml": "#".repeat(2 ** 24) },
     /b\.yaml: with this file, the total size exceeds the limit of 16 MiB/,
   ],
-])("a folder that may be incomplete is refused: %#", (files, message) =>
+])("a directory that may be incomplete is rejected: %#", (files, message) =>
   expect(problemsText("", loadClusterFiles([folderWith(files)]).problems)).toMatch(message),
 );
 
 test.skipIf(process.platform === "win32")(
-  "a mounted ConfigMap is read as ..data has it, before its links follow",
+  "a mounted ConfigMap is read from ..data, even before its symlinks are updated",
   () => {
     const folder = folderWith({ "..2/a.yaml": A, "..2/b.yaml": B, "..1/a.yaml": "topics: [old]" });
     symlinkSync("..2", join(folder, "..data"));
@@ -146,7 +146,7 @@ kind: List
 metadata: {resourceVersion: ""}
 `;
 
-test("what kubectl prints means the same as our own file, and other kinds are named", () => {
+test("kubectl output is equivalent to our own format, and other resource kinds are reported", () => {
   const { file, problems, notes, unread } = load(KUBECTL);
   const ours = `topics: {Orders_EU: {partitions: 12, replicas: 3, config: {retention.ms: 7d}}}
 acls:
@@ -193,7 +193,7 @@ test.each([
   [SCRAM + secret("stringData: {k: hunter2}\nsops: {version: 3}"), /encrypted/],
   [SCRAM + secret("data: {}"), /the key k is missing/],
   [SCRAM.replace(/password: .*/, "password: hunter2}}"), /expected password: \{valueFrom/],
-])("a resource is not half read: %#", (text, message) => {
+])("a resource is never applied partially: %#", (text, message) => {
   expect(said(text)).toMatch(message);
   expect(said(text)).not.toContain("hunter2");
 });

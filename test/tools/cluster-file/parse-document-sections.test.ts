@@ -137,7 +137,7 @@ test.each<[string, RegExp]>([
     ["a0: &a0 [x, x]", ...Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`)].join("\n"),
     /more than 1000000 values/,
   ],
-])("refused with its line: %j", (text, said) => expect(problems(text)).toEqual([expect.stringMatching(said)]));
+])("rejected with its line number: %j", (text, said) => expect(problems(text)).toEqual([expect.stringMatching(said)]));
 
 test("a topic may be called null", () =>
   expect(fileOf("topics:\n  null: {}").topics).toMatchObject([{ name: "null" }]));

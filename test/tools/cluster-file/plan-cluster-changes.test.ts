@@ -32,7 +32,7 @@ function cluster(topics: { [name: string]: TopicState }, more: Partial<ClusterSt
 const plan = (text: string, state: ClusterState, deleteTopics = false) =>
   planChanges(fileOf(text), state, { deleteTopics, stalePasswords: new Set() });
 
-test("what the file does not name is left alone, and equal values in another form are no change", () => {
+test("what the file does not mention is unchanged, and an equal value in another form is not a change", () => {
   const state = cluster({
     a: topic({ "cleanup.policy": "delete,compact", "min.cleanable.dirty.ratio": "0.5", "segment.ms": "9" }),
     b: topic(),
@@ -71,7 +71,7 @@ test.each([
   ["Orders", "orders"],
   ["shop_orders", "shop.orders"],
   ["log", "logs"],
-])("--delete-topics takes a new topic %s for a misspelling of %s, until it exists", (typed, real) => {
+])("--delete-topics treats a new topic %s as a misspelling of %s, until it exists", (typed, real) => {
   const file = `topics:\n  - other\n  - ${typed}`;
   const { changes, rejections: refusals } = plan(file, cluster({ [real]: topic(), unrelated: topic() }), true);
   expect(refusals).toEqual([{ line: 3, message: expect.stringContaining(`did you mean ${real}?`) as string }]);
@@ -103,7 +103,7 @@ test("hashes create a user, leave no old password valid, and are quoted in no me
   expect(load(`${text}\n---\nusers: {a: {password: x}}`).file.users.flatMap(hashesOf)).toEqual([]);
 });
 
-test("a new mechanism sets the password for those that the user has, too", () => {
+test("adding a mechanism also sets the password for the user's existing mechanisms", () => {
   const users = new Map([["a", [{ mechanism: "SCRAM-SHA-256", iterations: 8_192 }]]]);
   expect(plan("users: {a: {password: x, mechanisms: SCRAM-SHA-512}}", cluster({}, { users })).changes).toMatchObject([
     { kind: "set-password", credentials: [{ iterations: 8_192 }, { iterations: 4_096 }] },
@@ -139,7 +139,7 @@ test.each<[string, { [name: string]: string }, string]>([
   ["retention.ms: default", { "retention.ms": "-1" }, "configure-cluster"],
   ["cleanup.policy: delete", { "cleanup.policy": "compact" }, "configure-cluster"],
   ["cleanup.policy: compact", { "cleanup.policy": "delete" }, "configure-topic"],
-])("no topic keeps less on the way: with another default, %j on %j begins with %s", (config, own, kind) => {
+])("retention never shrinks temporarily: with a new default, %j on %j begins with %s", (config, own, kind) => {
   const { changes } = plan(`settings: {log.retention.ms: 9d}\n${ofA(config)}`, cluster({ a: topic(own) }));
   expect(batchesOf(changes, null)[0]?.[0]?.kind).toBe(kind);
 });
@@ -149,7 +149,7 @@ test("ACLs that deny are sent before those that allow", () => {
   expect(batchesOf(changes, null)[0]?.[0]).toMatchObject({ acl: { permission: "deny" } });
 });
 
-test("an exported cluster plans no change, and all of it on an empty one, also with odd names", () => {
+test("an export plans no change on its own cluster and everything on an empty one, even with odd names", () => {
   const acl: Acl = {
     type: "group",
     pattern: "literal",

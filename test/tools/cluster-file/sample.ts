@@ -33,7 +33,7 @@ const resource = (kind: string) => (metadata: string, spec: string) =>
 export const kafkaTopic = resource("KafkaTopic");
 export const kafkaUser = resource("KafkaUser");
 
-/** What a file says, wherever it does. */
+/** The content of a cluster file, without its source locations, for comparisons. */
 export const meaningOf = (file: ClusterFile) =>
   JSON.stringify(file, (key, value: unknown) =>
     key === "line" || key === "secret" ? undefined : value instanceof Map ? [...value] : value,

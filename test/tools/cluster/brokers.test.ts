@@ -1,4 +1,7 @@
-/** `kontiki brokers`, and what `kontiki status` says of a broker that is gone, before and after it was unregistered; also of topics that no cluster of this size can make. */
+/**
+ * `kontiki brokers`, and what `kontiki status` reports about a lost broker before and after it is unregistered, and
+ * about topics that need more brokers than the cluster has.
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { listBrokers, unregisterBroker } from "../../../src/tools/cluster/brokers.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -28,7 +31,7 @@ import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { answering, fakeBroker, type FakeBroker } from "../../cli/fake-broker.js";
 
-/** Brokers 1 and 2 are up (one process plays both), 3 is gone. */
+/** Brokers 1 and 2 are up (one process simulates both), and broker 3 is lost. */
 let state: {
   registered: number[];
   topics: { name: string; partitions: { leader: number; replicas: number[]; isr: number[] }[] }[];
@@ -122,7 +125,7 @@ const orders = {
 };
 const alone = { name: "alone", partitions: [{ leader: -1, replicas: [3], isr: [3] }] };
 
-test("brokers with what they hold, those that are down, too", async () => {
+test("brokers are listed with what they store, including brokers that are down", async () => {
   state.topics = [orders, alone];
   const shown = await run(listBrokers);
   expect(shown.data).toMatchObject([
@@ -133,7 +136,7 @@ test("brokers with what they hold, those that are down, too", async () => {
   expect(shown.text.split("\n")[3]).toMatch(/^ {5}3 {2}127\.0\.0\.1:\d+ +- +down +3$/);
 });
 
-test("cordoned brokers are shown, and drained ones among them", async () => {
+test("cordoned brokers are shown, including whether they are drained", async () => {
   state = { ...state, cordoned: true, topics: [{ name: "t", partitions: [{ leader: 1, replicas: [1], isr: [1] }] }] };
   const shown = await run(listBrokers);
   expect(shown.data).toMatchObject([
@@ -144,7 +147,7 @@ test("cordoned brokers are shown, and drained ones among them", async () => {
   expect(shown.text).toMatch(/up, cordoned +1\n.*up, drained +0\n/);
 });
 
-test("a broker that is gone for good is unregistered, with its remaining replicas and what to do about them", async () => {
+test("unregistering a permanently lost broker reports its remaining replicas and what to do about them", async () => {
   state.topics = [orders, alone];
   const before = await run(status);
   expect(before.exitCode).toBe(2);
@@ -197,7 +200,7 @@ test("status is healthy again once an unregistered broker has no replicas", asyn
   });
 });
 
-test("a running broker is not unregistered, nor one that does not exist", async () => {
+test("a running or nonexistent broker cannot be unregistered", async () => {
   await expect(run((client) => unregisterBroker(client, 2))).rejects.toThrow(
     "broker 2 is running or has only just stopped: stop it first",
   );

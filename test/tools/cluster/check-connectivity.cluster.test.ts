@@ -43,7 +43,7 @@ test("a cluster whose brokers are all reachable at their advertised addresses", 
   client.close();
 });
 
-/** Answers as broker 1 of Apache Kafka does. */
+/** Responds like broker 1 of an Apache Kafka cluster. */
 async function kafkaBroker(
   listeners: string,
   told: readonly (readonly [host: string, port: number])[],
@@ -80,7 +80,7 @@ async function kafkaBroker(
   return one;
 }
 
-test("each broker that is not at its advertised address is named, with the listener", async () => {
+test("each broker that is unreachable at its advertised address is reported, with the listener", async () => {
   const first = ["one.example", 31_090] as const;
   const { port } = await kafkaBroker("PLAINTEXT://kafka-0:9092,EXTERNAL://one.example:31090", [
     first,
@@ -88,7 +88,7 @@ test("each broker that is not at its advertised address is named, with the liste
     ["kafka-2.kafka.svc.cluster.local", 9_092],
     ["one.example", 9_094],
   ]);
-  /** Names are known here, so that no name server is asked. */
+  /** Host names are resolved here, so that no DNS query is sent. */
   const reach: ConnectOptions = {
     clock: world.clock,
     random: world.random,
@@ -144,7 +144,7 @@ test.each([
 const topics = async (client: KafkaClient) =>
   ((await listTopics(client, { internal: false })).data as readonly { readonly name: string }[]).map((one) => one.name);
 
-test("--test passes on a healthy cluster, twice at once, and deletes only its own topics", async () => {
+test("--test passes on a healthy cluster, even twice concurrently, and deletes only its own topics", async () => {
   const clients = await Promise.all([connect(), connect(world, cluster.bootstrap[1])]);
   const [first] = clients;
   const now = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
@@ -169,7 +169,7 @@ test("--test passes on a healthy cluster, twice at once, and deletes only its ow
   for (const client of clients) client.close();
 });
 
-test("--test says what failed, and ends with 1", async () => {
+test("--test reports what failed, and exits with code 1", async () => {
   const alone = await startCluster({ settings: { "default.replication.factor": 3 } });
   try {
     const client = await connect(world, alone.bootstrap[0]);
@@ -182,7 +182,7 @@ test("--test says what failed, and ends with 1", async () => {
   }
 });
 
-test("only names that a test gives, and older than an hour, are left behind", () => {
+test("only topics named by --test and older than an hour count as leftovers", () => {
   const nowMs = Date.UTC(2026, 11, 21, 8, 0, 0);
   expect(
     [

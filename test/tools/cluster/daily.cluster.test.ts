@@ -105,7 +105,7 @@ async function mayDescribe(admin: KafkaClient): Promise<KafkaClient> {
 }
 
 describe("topics empty", () => {
-  test("deletes nothing in a dry run or after a no, and never what arrives while it asks", async () => {
+  test("deletes nothing in a dry run or if declined, and never records that arrive during the prompt", async () => {
     const [client, writer] = [await connect(), await producer()];
     await writer.send(records("abcde"));
     await commit(client, "billing", 2);
@@ -118,7 +118,7 @@ describe("topics empty", () => {
     expect(await offsets(client)).toBe("5-7 0-1");
   });
 
-  test("stops at an offset, a time or an open transaction, in the partitions that are named", async () => {
+  test("stops at an offset, a time or an open transaction, in the selected partitions", async () => {
     const [client, writer] = [await connect(), await producer()];
     for (const partition of [0, 1]) {
       await writer.send(records("abc", partition, Date.now() - 3 * HOUR_MS));
@@ -146,7 +146,7 @@ describe("topics empty", () => {
     expect(await offsets(client)).toBe("0-4 0-0");
   });
 
-  test("refuses internal topics, a user without the right, and a compacted topic until its advice is followed", async () => {
+  test("rejects internal topics, unauthorized users, and a compacted topic until its advice is followed", async () => {
     const client = await connect();
     await expect(planEmptying(client, "__consumer_offsets", ALL)).rejects.toThrow("it is an internal topic");
     await expect(planEmptying(await mayDescribe(client), "orders", ALL)).rejects.toThrow("--operation delete");
@@ -160,7 +160,7 @@ describe("topics empty", () => {
 });
 
 describe("topics", () => {
-  test("settings take units, and describe shows the retention in force", async () => {
+  test("settings accept units, and describe shows the effective retention", async () => {
     const client = await connect();
     expect(await kafka.settings("prices")).toMatchObject({ "segment.bytes": "2097152", "segment.ms": "172800000" });
     const [raw] = await createTopics(client, [{ name: "logs", configs: [["retention.ms", "7d"]] }]);
@@ -175,7 +175,7 @@ describe("topics", () => {
     expect((await describeTopic(client, "prices")).text).toContain("keeps the last record of each key forever");
   });
 
-  test("describe shows what it can with few rights, and with a broker down", async () => {
+  test("describe shows what it can with few permissions, and with a broker down", async () => {
     const client = await connect();
     await (await producer()).send(records("abc"));
     const { bytes } = (await describeTopic(client, "orders")).data as { bytes: number };
@@ -187,7 +187,7 @@ describe("topics", () => {
     expect(partitions.map(({ end }) => end).sort()).toEqual([0, 0, null]);
   });
 
-  test("--if-not-exists names what differs, and --if-exists accepts a topic that is gone", async () => {
+  test("--if-not-exists reports differences, and --if-exists accepts a missing topic", async () => {
     const client = await connect();
     const configs = [["segment.bytes", "2MiB"] as const, ["cleanup.policy", "delete"] as const];
     const found = await createUnlessExists(client, "prices", { partitions: 4, configs });
@@ -218,7 +218,7 @@ describe("the settings of brokers", () => {
     expect(JSON.stringify(set)).not.toContain("hunter2");
   });
 
-  test("say when they need a restart, and ask before a retention deletes records", async () => {
+  test("report when they need a restart, and require confirmation if a retention would delete records", async () => {
     const client = await connect();
     await expect(alterBrokers(client, { config: [["log.dirs", "/x"]] })).rejects.toThrow(
       "cannot be changed at runtime",
@@ -232,7 +232,7 @@ describe("the settings of brokers", () => {
   });
 });
 
-test("markers and aborted records are no lag in any command, and one record among them is", async () => {
+test("markers and aborted records do not count as lag in any command, unless a real record is among them", async () => {
   const [client, writer] = [await connect(), await producer("writer")];
   const settled = (end: number) => vi.waitFor(async () => expect(await offsets(client)).toBe(`0-${end} 0-0`), 10_000);
   const lags = async (group: string) => [

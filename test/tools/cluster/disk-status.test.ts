@@ -18,7 +18,7 @@ type Directory = NonNullable<Input<typeof DescribeLogDirsResponse>["results"]>[n
 
 const mib = (count: number) => BigInt(count * 2 ** 20);
 
-/** Of 100 MiB, with partition 0 of each topic. */
+/** A 100 MiB disk with partition 0 of each topic. */
 const disk = (logDir: string, level: string, free: number, topics: Readonly<Record<string, number>>): Directory => ({
   logDir,
   level,
@@ -29,7 +29,7 @@ const disk = (logDir: string, level: string, free: number, topics: Readonly<Reco
 });
 const FAILED: Directory = { logDir: "/my disk", errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure: "EIO" };
 
-/** Brokers 1, 2 and so on, through the codec and the admin library. */
+/** Passes the log directories of brokers 1, 2 and so on through the codec and the admin library. */
 async function answers(...brokers: readonly (readonly Directory[])[]) {
   const described = brokers.map(async (results, i) => {
     const response = DescribeLogDirsResponse.decode(DescribeLogDirsResponse.toBytes({ results }, 5), 5);
@@ -48,13 +48,13 @@ beforeAll(async () => {
   );
 });
 
-test("nothing is said of disks with room, nor of those of brokers that do not report a level", async () => {
+test("disks with enough space, and disks of brokers that report no level, are not mentioned", async () => {
   const disks = diskStatuses(await answers([disk("/a", "ample", 50, { t: 1 })], [disk("/a", "", 0, { t: 1 })]));
   expect(disks.map(({ state }) => state)).toEqual(["ample", "unknown"]);
   expect([...diskProblems(disks), ...disksText(disks), ...diskAdvice(disks)]).toEqual([]);
 });
 
-test("status reminds of Kafka's files after a takeover, and does not advise a retention that frees nothing", async () => {
+test("status mentions Kafka's leftover files after a takeover, and advises no ineffective retention", async () => {
   const kept = (level: string) => ({ ...disk("/a", level, 15, { orders: 80 }), keepsKafkaFiles: true });
   const disks = diskStatuses(await answers([kept("ample")], [disk("/a", "ample", 50, {})], [kept("near")]));
   expect(disks.map(({ keepsKafkaFiles }) => keepsKafkaFiles)).toEqual([true, undefined, true]);
@@ -65,7 +65,7 @@ test("status reminds of Kafka's files after a takeover, and does not advise a re
   ]);
 });
 
-test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
+test("status reports each problem disk, what fills it, and the fix; the level near is still healthy", () => {
   const disks = diskStatuses(troubled);
   expect(diskProblems(disks)).toEqual([
     "disk /a of broker 1 has less free space than its reserve of 10 MiB and rejects writes",
@@ -84,7 +84,7 @@ test("status names each disk in trouble, what takes its room, and what mends it;
   ]);
 });
 
-test("a replica that lacks room or its disk is not said to catch up", () => {
+test("a replica whose disk is full or failed is not reported as catching up", () => {
   const troubleOf = replicaTroubles(troubled);
   const why = (name: string, leaderId: number, isrNodes: number[]) => {
     const troubleOn = (id: number) => troubleOf(id, { name, isInternal: name.startsWith("__") }, 0);

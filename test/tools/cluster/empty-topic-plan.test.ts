@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { cutOf, offsetOrTime, unreadIn } from "../../../src/tools/cluster/empty-topic-plan.js";
 
-test("a cut stays within the log, below what is wanted, and below an open transaction", () => {
+test("the deletion offset stays within the log, the requested offset and the last stable offset", () => {
   for (let start = 0; start < 4; start++)
     for (let end = start; end < 6; end++)
       for (let stable = 0; stable <= end; stable++)
@@ -13,7 +13,7 @@ test("a cut stays within the log, below what is wanted, and below an open transa
         }
 });
 
-test("a group misses what lies between its offset and the cut, in the partitions that it reads", () => {
+test("a group misses the records between its offset and the deletion offset, in partitions it reads", () => {
   const cuts = [0, 1, 2, 3].map((partition) => cutOf({ partition, start: 10, stable: 50, end: 50 }, 30));
   expect(unreadIn(cuts, new Map([5, 25, 40].entries()))).toBe(20 + 5);
 });

@@ -1,4 +1,7 @@
-/** A node with a disk of 8 MiB in simulated time: how it gets out of a full disk, and what the commands and the console say of it. */
+/**
+ * A node with an 8 MiB disk in simulated time: how it recovers from a full disk, and what the commands and the console
+ * report.
+ */
 import { afterEach, expect, test, vi } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterBrokers } from "../../../src/tools/cluster/broker-alter.js";
@@ -30,7 +33,7 @@ vi.mock("../../../src/controller/coordination/decide/bootstrap-records.js", asyn
 
 const DISK_BYTES = 8 * 2 ** 20;
 const VALUE = "x".repeat(16 * 1024);
-/** So many records fill the disk. */
+/** The number of records that fill the disk. */
 const DISKFUL = DISK_BYTES / VALUE.length;
 const HOUR_MS = 3_600_000;
 const COMPACT = { "cleanup.policy": "compact" };
@@ -64,7 +67,7 @@ async function start(settings: Settings = {}): Promise<void> {
 const create = (name: string, settings: Settings = {}, partitions = 1) =>
   asked((client) => createTopic(client, name, { partitions, replicas: 1, configs: Object.entries(settings) }));
 
-/** Gives up after `patienceMs` without progress. @returns how many records were acknowledged */
+/** Times out after `patienceMs` without progress. @returns how many records were acknowledged */
 async function write(topic: string, count: number, { keys = Infinity, patienceMs = 5_000 } = {}): Promise<number> {
   let acknowledged = 0;
   async function* input() {
@@ -102,7 +105,7 @@ async function keysOf(topic: string): Promise<readonly string[]> {
   return keys;
 }
 
-/** Of about 40 KB each. @returns the errors */
+/** Sends offset commits of about 40 KB each. @returns the errors */
 function commit(times: number): Promise<readonly string[]> {
   const partitions = Array.from({ length: 10 }, (_, partitionIndex) => ({
     partitionIndex,
@@ -131,7 +134,7 @@ async function follow(text: string, values: Settings = {}): Promise<void> {
   await asked((client) => (topic ? alterTopic(client, topic, { config }) : alterBrokers(client, { config })));
 }
 
-test("by default a busy topic costs a quiet one nothing, and the advice makes room", async () => {
+test("by default a busy topic causes no data loss in a quiet topic, and the advice frees disk space", async () => {
   await start();
   await create("quiet");
   await create("busy");
@@ -145,14 +148,14 @@ test("by default a busy topic costs a quiet one nothing, and the advice makes ro
   expect(await statusText()).toMatch(/all healthy$/m);
 });
 
-test("commits of three times the disk's size are all taken", async () => {
+test("offset commits totaling three times the disk size are all accepted", async () => {
   await start();
   await create("events", {}, 10);
   expect(await commit(600)).toEqual([]);
   expect(await write("events", 1)).toBe(1);
 });
 
-test("commits go on for good on a disk that records have filled", async () => {
+test("offset commits keep succeeding on a disk that records have filled", async () => {
   await start();
   await create("events", {}, 10);
   await commit(1);
@@ -164,7 +167,7 @@ test("commits go on for good on a disk that records have filled", async () => {
 test.each([
   ["a few keys", 10],
   ["keys for half of the disk, which never reach the dirty ratio", 0.55 * DISKFUL],
-])("a compacted topic with %s takes three times the disk's size", async (_, count) => {
+])("a compacted topic with %s accepts three times the disk size", async (_, count) => {
   await start();
   await create("state", COMPACT);
   const keys = Math.floor(count);
@@ -183,7 +186,7 @@ test("a disk that commits have filled beyond the reserve, in one segment, is fre
   expect(await write("events", 1)).toBe(1);
 });
 
-test("the advice for a compacted topic names what holds it back, and never retention", async () => {
+test("the advice for a compacted topic names what blocks compaction, and never suggests retention", async () => {
   await start();
   await create("state", { ...COMPACT, "min.compaction.lag.ms": String(HOUR_MS) });
   expect(await write("state", DISKFUL, { keys: 10 })).toBeLessThan(DISKFUL);
@@ -194,7 +197,7 @@ test("the advice for a compacted topic names what holds it back, and never reten
   expect(said).not.toContain("retention");
 });
 
-test("what was deleted early is named everywhere, also after a restart, and for a day", async () => {
+test("early deletion is reported everywhere for a day, even after a restart", async () => {
   await start();
   await create("orders", { [UNDER_PRESSURE]: "delete" });
   await create("other");
@@ -226,7 +229,7 @@ test("what was deleted early is named everywhere, also after a restart, and for 
   for (const text of await said()) expect(text).not.toContain("deleted");
 });
 
-test("a topic that asks for deletion under pressure is told if that has no effect on it", async () => {
+test("enabling deletion under pressure on a topic produces a note if it has no effect there", async () => {
   await start();
   await create("logs", { "retention.bytes": "1000000000" });
   const alter = async (...config: (readonly [string, string])[]) =>
@@ -237,7 +240,7 @@ test("a topic that asks for deletion under pressure is told if that has no effec
   expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");
 });
 
-test("a cluster that has stored delete says so at each start and in status, until the advice is followed", async () => {
+test("a stored cluster default of delete is reported at each start and in status, until it is changed", async () => {
   founder.storesDelete = true;
   await start();
   const warnsAtRestart = async () => {

@@ -41,7 +41,9 @@ async function start(nodes: number, partitions: number, settings = {}) {
   };
 }
 
-/** One partition, whose only distant follower is neither the controller nor the client's broker. */
+/**
+ * One partition, with one follower behind a slow link. That follower is neither the controller nor the client's broker.
+ */
 async function withFollower() {
   const on = await start(4, 4);
   const controller = await on.run(async (client) => (await client.reportedState())?.controllerId);
@@ -130,7 +132,7 @@ test("a batch that takes over a minute to arrive is not reported as lack of prog
   expect(text).not.toContain("no progress");
 });
 
-test("skewed leadership is reported once an election can fix it, and the advised command does", async () => {
+test("skewed leadership is reported once an election can fix it, and the advised command fixes it", async () => {
   const on = await start(3, 12);
   const { live, run } = on;
   const displaced = [0, 1, 2].find((i) => live.leaderOf("t", i) === 3) ?? -1;

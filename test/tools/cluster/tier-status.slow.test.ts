@@ -28,7 +28,7 @@ async function start() {
     const services = stage.services(id);
     return scrapeOf((meter) => observeTier({ ...services, world: { ...services.world, meter } }));
   };
-  /** Every surface must agree. @returns the output of `status` */
+  /** Checks that all outputs report the same cause. @returns the output of `status` */
   const expectCause = async (cause: string, id = 1) => {
     const healthy = cause === "healthy";
     const { data, text } = await run(status);
@@ -100,7 +100,7 @@ test.each(["deny", "hang"] as const)("an outage (%s) is reported only while it p
   await expectCause("healthy");
 });
 
-test("failing reads are reported without the topic's name, and are forgotten after the reader has left", async () => {
+test("failing reads are reported without the topic name, and the report clears after the reader leaves", async () => {
   const { stage, expectCause } = await start();
   await stage.sim.sleep(10_000);
   stage.bucket.inject({ outage: "deny", when: ({ op }) => op === "get" });
@@ -240,7 +240,7 @@ test("a broker that lacks version 1 of DescribeTier leaves the age unknown", asy
   expect(tierSizesText(totalSizes(report.topics))).toContain("an unknown amount not uploaded");
 });
 
-test("a foreign claim is reported until it is removed", async () => {
+test("another cluster's claim on the bucket is reported until it is removed", async () => {
   const { stage, expectCause } = await start();
   const claim = `${stage.keys()[0]?.split("/")[0]}/claims/0123456789abcdef`;
   stage.bucket.objects.set(claim, new Uint8Array(1));

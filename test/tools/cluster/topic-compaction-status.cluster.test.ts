@@ -18,7 +18,7 @@ async function* lines(count: number): AsyncGenerator<Uint8Array, void, void> {
   for (let i = 0; i < count; i++) yield await Promise.resolve(Buffer.from(`key ${i % 3}:${"x".repeat(100)}\n`));
 }
 
-test("how much of each partition is compacted, waits for it, and is held back, by what", async () => {
+test("shows how much of each partition is compacted, pending or blocked, and what blocks it", async () => {
   const configs = [
     ["cleanup.policy", "compact"],
     ["internal.segment.bytes", "2000"],

@@ -34,7 +34,7 @@ const valuesIn = async (topic: string) => (await cluster.records(topic)).map(({ 
 const offsetsOf = async (group: string) =>
   Object.fromEntries((await run((client) => lookUpGroup(client, group))).committed);
 
-/** The user confirms after this change. */
+/** Returns a confirmation prompt that applies this change before it answers yes. */
 const confirmedAfter = (change?: () => Promise<unknown>) => ({
   dryRun: false,
   ask: async () => (await change?.(), true),
@@ -74,7 +74,7 @@ describe("topics", () => {
     expect((await run((client) => deleteIfExists(client, "gone", caution))).data).toMatchObject({ deleted: false });
   });
 
-  test("a broker that cannot delete by id gets the name", async () => {
+  test("a broker that cannot delete by topic id is sent the topic name", async () => {
     await cluster.createTopic("by-name", [1]);
     await run((client) => {
       const { versions } = client.broker;
@@ -181,7 +181,7 @@ describe("groups", () => {
     expect(await offsetsOf("undone")).toEqual({ "a-1": 1 });
   });
 
-  test("deleting groups stops at one that a member has joined, and reports which are deleted", async () => {
+  test("deleting groups stops at a group that a member has joined, and reports the deleted groups", async () => {
     const groups = ["first", "second", "third"];
     for (const group of groups) await run((client) => commit(client, group, "a", [1]));
     let joined: Promise<void> | undefined;

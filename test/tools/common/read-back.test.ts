@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { readBack } from "../../../src/tools/common/read-back.js";
 
-/** The state is the time of the read, and is as expected from `visibleMs` on. */
+/** The state that is read is the current time, and it counts as the expected state from `visibleMs` on. */
 function readUntil(visibleMs: number, forMs: number) {
   let nowMs = 0;
   const clock = { nowMs: () => nowMs, sleep: (ms: number) => Promise.resolve(void (nowMs += ms)) } as Clock;

@@ -15,7 +15,7 @@ import { perf } from "../../../src/tools/perf/perf.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { USUAL } from "../perf/options.js";
 
-/** It takes 45 s on the link. */
+/** Transferring this record takes 45 s on the link. */
 const RECORD = { key: null, value: Buffer.alloc(900_000) };
 
 async function start() {
@@ -48,7 +48,7 @@ test("a producer repeats an upload that is interrupted later than its retry time
   expect(written.offset).toBe(1);
 });
 
-test("a transfer that fails after minutes is retried, for two minutes from then on", async () => {
+test("a transfer that fails after minutes is retried for another two minutes", async () => {
   const { live, run } = await start();
   const failuresMs: number[] = [];
   const attempt = async () => {
@@ -78,7 +78,7 @@ test("a view waits for a broker whose response is arriving", async () => {
   expect(view.bytes).toBeGreaterThan(RECORD.value.length);
 });
 
-test("a call of the console outlasts its timeout for a transfer, but not for a loop of quick requests", async () => {
+test("a console call may exceed its timeout for a transfer, but not for a loop of quick requests", async () => {
   const { live } = await start();
   const account = new UserConnections(new BrokerDialer(live.world), null, null);
   const cluster = { bootstrap: [{ host: "n1", port: BROKER_PORT }] };
@@ -98,7 +98,7 @@ test("perf measures a link on which one request takes longer than its timeout", 
   expect(result).toMatchObject({ exitCode: 0, data: { tests: [{ records: 2 }, { records: 2 }] } });
 });
 
-test("an upload succeeds on a retry if buffers on the way hide its progress", async () => {
+test("an upload succeeds on a retry if network buffers hide its progress", async () => {
   const { live, run } = await start();
   live.sim.network.windowBytes = 4 * 2 ** 20;
   live.sim.network.shape(["client"], ["n1"], { bytesPerSecond: 50_000 });

@@ -13,7 +13,7 @@ test("a command names its cluster once, unless that is the default one", () => {
   expect(adviserFor(null).offer("kontiki check")).toBe('"kontiki check"');
 });
 
-test("a last resort stands in quotes that the console does not offer for copying", () => {
+test("a last-resort command uses quotes that the console does not offer for copying", () => {
   const command = "kontiki brokers unregister 3";
   expect(adviserFor(OTHER).lastResort(command)).toBe(`"${command} --bootstrap ${OTHER}"`);
   expect(adviserFor(OTHER, "console").lastResort(command)).toBe(`“${command} --bootstrap ${OTHER}”`);
@@ -23,6 +23,6 @@ test.each([
   ["billing", `billing --dry-run --bootstrap ${OTHER}`],
   ["-x", `--dry-run --bootstrap ${OTHER} -- -x`],
   ["it's -- a --help", `'it'\\''s -- a --help' --dry-run --bootstrap ${OTHER}`],
-])("the name %s stays a name", (name, words) => {
+])("the name %s is passed as a single positional argument", (name, words) => {
   expect(aimedAt(OTHER, commandOn("groups delete", name, "--dry-run"))).toBe(`kontiki groups delete ${words}`);
 });

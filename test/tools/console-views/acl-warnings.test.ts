@@ -26,7 +26,7 @@ test.each<[string, Partial<AclChange>, boolean]>([
   expect(warnings(change).locksOut).toBe(locksOut);
 });
 
-test("where no ACL means access, the first one of a resource and the last one are named", () => {
+test("if no ACL means open access, adding a resource's first ACL or removing its last gives a warning", () => {
   const rules = reading({ allow: ["bob"] });
   expect(warnings({ added: rules }).notes).toEqual([]);
   expect(warnings({ added: rules, settings: open }).notes).toEqual([

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { CostCache } from "../../../src/tools/console-views/activity/cost-cache.js";
 
-/** Polls every 2 s. @returns the seconds at which it was loaded */
+/** Polls every 2 s. @returns the seconds at which the cache loaded the value */
 async function loads(
   cache: CostCache<number>,
   seconds: number,
@@ -16,7 +16,7 @@ async function loads(
   return loaded;
 }
 
-test("what is cheap is loaded at each poll, and what is expensive takes less than 0.2 % of the time", async () => {
+test("a cheap value is loaded at each poll, and an expensive one takes less than 0.2 % of the time", async () => {
   expect(await loads(new CostCache(), 20, () => 1)).toHaveLength(10);
   for (const burst of [0, 2]) {
     const { length } = await loads(new CostCache({ burst }), 36_000, () => 200);
@@ -25,7 +25,7 @@ test("what is cheap is loaded at each poll, and what is expensive takes less tha
   }
 });
 
-test("a change is loaded at once, and so are the two that follow it", async () => {
+test("a change is loaded immediately, and so are the next two changes", async () => {
   const isChanging = (second: number) => second >= 10;
   expect(await loads(new CostCache({ burst: 2 }), 60, (second) => (isChanging(second) ? 200 : 0))).toEqual([
     0, 2, 4, 6, 8, 10, 12, 14,

@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.end());
 
-test("a topic is created with the defaults that the preview has named", async () => {
+test("a topic is created with the defaults that the preview showed", async () => {
   const form = { name: " orders ", partitions: "", replicas: "", settings: "cleanup.policy = compact,delete\r\n\n" };
   const preview = await previewCreate(stage.client, form);
   expect(preview).toMatchObject({
@@ -48,7 +48,7 @@ test.each([
   [{ replicas: "4" }, /^cannot create topic new: (?!INVALID).*\b4\b/],
   [{ settings: "retention.ms" }, /^settings: each line must be name=value/],
   [{ settings: "retention.ms=soon" }, /^(?!.*INVALID).*retention\.ms/],
-])("the preview of a topic refuses %j", async (wrong, error) => {
+])("the preview of a topic rejects %j", async (wrong, error) => {
   const form = { name: "new", partitions: "", replicas: "", settings: "", ...wrong };
   await expect(previewCreate(stage.client, form)).rejects.toThrow(error);
 });
@@ -76,7 +76,7 @@ test("one partition moves as previewed, unless it has moved meanwhile", async ()
   await expect(previewMove(stage.client, { ...form, partition: "3" })).rejects.toThrow("has no partition 3");
 });
 
-test("a group gets the offsets of the preview, though the end has moved on, unless it has committed others", async () => {
+test("a group gets the previewed offsets even if the log has grown, unless it has committed since", async () => {
   await stage.create("read", 2);
   const append = () =>
     stage.append(

@@ -1,4 +1,4 @@
-/** The views of three nodes in simulated time: while they are well, and while they fail one after the other. */
+/** The views of three nodes in simulated time: while they are healthy, and while they fail one after the other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
@@ -35,7 +35,7 @@ beforeAll(async () => {
 });
 afterAll(() => live.end());
 
-/** Every line of `kontiki status` that judges is in the overview, and the other way round. */
+/** Checks that the overview and `kontiki status` have the same health assessment, line by line. */
 async function expectAsStatus(id = 1) {
   const told = await run((client) => status(client), id);
   const beganMs = live.sim.nowMs;
@@ -51,7 +51,7 @@ async function expectAsStatus(id = 1) {
   return view;
 }
 
-test("traffic and lag of the time before anybody looked are there, step by step", async () => {
+test("traffic and lag history is available for each interval, even from before the first view", async () => {
   let bytes = 0;
   const steps: readonly (readonly [written: number, committed: number[]])[] = [
     [30, [10, 0, 0]],
@@ -83,7 +83,7 @@ test("traffic and lag of the time before anybody looked are there, step by step"
   expect(topic.groups).toMatchObject([{ name: "billing", lag: 40 }]);
 });
 
-test("lists are searched, sorted and paged; settings say where they come from", async () => {
+test("lists are searched, sorted and paged; settings show their source", async () => {
   const names = async (query: Parameters<typeof topicsView>[2]) =>
     (await run((client) => topicsView(client, memory, query))).topics.rows.map(({ name }) => name);
   expect(await names({})).toEqual(["orders", "payments", "single"]);
@@ -97,7 +97,7 @@ test("lists are searched, sorted and paged; settings say where they come from", 
   await expect(run((client) => groupView(client, memory, "none"))).rejects.toThrow(UnknownGroup);
 });
 
-test("brokers of an older build give the same figures by Kafka's APIs, without traffic", async () => {
+test("brokers of an older build give the same figures through Kafka's APIs, without traffic", async () => {
   const older = new ViewCache();
   for (const id of [1, 2, 3]) older.olderUntilMs.set(id, Infinity);
   const both = <T>(view: (client: KafkaClient, memory: ViewCache) => Promise<T>) =>
@@ -110,7 +110,7 @@ test("brokers of an older build give the same figures by Kafka's APIs, without t
   expect(topic?.topic).toMatchObject({ records: 90, bytes: null, rates: null });
 });
 
-test("the overview says what status says: when all is well, with a frozen node, a dead one, and no quorum", async () => {
+test("the overview agrees with status: healthy, with a frozen node, a dead node, and no quorum", async () => {
   expect((await expectAsStatus()).verdict.sentence).toBe("11 partitions of 4 topics, all healthy");
 
   live.cluster.node(3).machine.freeze();

@@ -1,4 +1,4 @@
-/** The live picture of the coordinator, from a cluster in simulated time. */
+/** The console's live view of the metadata quorum or ZooKeeper, in simulated time. */
 import { afterEach, expect, test } from "vitest";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { quorumView } from "../../../src/tools/console-views/quorum.js";
@@ -18,7 +18,7 @@ import { LiveStage } from "../../testing/sim-host/live-stage.js";
 let stage: LiveStage;
 afterEach(() => stage.end());
 
-test("every node tells its own term and vote, after an election and without a majority", async () => {
+test("every node reports its own term and vote, after an election and without a majority", async () => {
   const live = (stage = await LiveCluster.start(3));
   const look = async (id: number) => {
     const view = await live.withClient(id, quorumView);
@@ -50,7 +50,7 @@ test("every node tells its own term and vote, after an election and without a ma
   expect(raftSentence(alone.moment)).toMatch(/^No leader is known in term 3: winning requires 2 of 3 votes/);
 });
 
-test("who may not describe the cluster is told so, and the broker tells nothing", async () => {
+test("a user who may not describe the cluster gets an explanation, and the broker reveals nothing", async () => {
   const live = (stage = new LiveCluster(1, {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:admin",

@@ -1,4 +1,6 @@
-/** A cluster in simulated time that takes batches of any kind, and a plain model of what the console shows of them. */
+/**
+ * A cluster in simulated time that accepts any kind of batch, and a simple model of how the console shows the records.
+ */
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { consume, type Consumed } from "../../../src/tools/records/consume.js";
@@ -19,7 +21,10 @@ import type { Direction, RecordsQuery, RecordsStep } from "../../../src/protocol
 import type { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
 
 const STEPS_MAX = 5_000;
-/** Since this version a leader adds its partition to the transaction; it is the last with names of topics. */
+/**
+ * From this version on, the leader adds its partition to the transaction. It is also the last version that uses topic
+ * names.
+ */
 const PRODUCE_VERSION = 12;
 
 export const queryOf = (topic: string, more: Partial<RecordsQuery> = {}): RecordsQuery => ({
@@ -68,7 +73,7 @@ export class RecordsStage {
     if (error !== "NONE") throw new Error(error);
   }
 
-  /** Appends in a new transaction. @returns what ends it */
+  /** Appends in a new transaction. @returns a function that ends the transaction */
   async begin(
     topic: string,
     index: number,
@@ -91,7 +96,7 @@ export class RecordsStage {
     };
   }
 
-  /** Steps until the end. */
+  /** Follows the query's cursor to the end, and returns all steps. */
   async steps(query: RecordsQuery, options: Partial<StepOptions> = {}): Promise<readonly RecordsStep[]> {
     const steps: RecordsStep[] = [];
     for (let { cursor = null } = options; steps.length < STEPS_MAX;) {
@@ -103,7 +108,7 @@ export class RecordsStage {
     throw new Error("the steps do not end");
   }
 
-  /** As `kontiki consume` reads it. */
+  /** Reads the topic as `kontiki consume` does. */
   async consumed(topic: string, committed = true): Promise<readonly Consumed[]> {
     const all: Consumed[] = [];
     const show = (records: readonly Consumed[]) => Promise.resolve(records.forEach((one) => all.push(one)));
@@ -122,7 +127,10 @@ export class RecordsStage {
   }
 }
 
-/** Again and again the newest, or the oldest, of the records that are next in their partitions. @param records by offset within each partition */
+/**
+ * Merges partitions by repeatedly taking the newest, or the oldest, of their next records.
+ * @param records sorted by offset within each partition
+ */
 export function merged(records: readonly Consumed[], direction: Direction): readonly Consumed[] {
   const sign = direction === "older" ? -1 : 1;
   const partitions = [...new Set(records.map((one) => one.partition))].sort((a, b) => sign * (a - b));

@@ -1,4 +1,4 @@
-/** The console's records, against what `kontiki consume` reads. */
+/** Compares the console's record browser with what `kontiki consume` reads. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Consumed, jsonOf } from "../../../src/tools/records/consume.js";
 import { newRecords, recordsStep, StepTurns, wholeRecord } from "../../../src/tools/console-views/records-step.js";
@@ -29,11 +29,14 @@ const step = (query: RecordsQuery, most = 50, cursor: string | null = null) =>
   recordsStep(stage.client, query, { cursor, maxRecords: most });
 const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : Buffer.from(bytes).toString());
 
-/** Any key in any partition, clocks that differ, batches from bytes to more than a fetch takes, transactions that overlap. */
+/**
+ * Writes random keys to random partitions, with skewed clocks, overlapping transactions, and batches from a few bytes
+ * to more than one fetch.
+ */
 async function fill(topic: string, partitions: number, draw: Draw): Promise<void> {
   await stage.create(topic, partitions);
   const open: ((commits: boolean) => Promise<void>)[] = [];
-  let timeMs = cluster.wallMs + 1_000_000; // ahead of the markers, which a search by time finds, too
+  let timeMs = cluster.wallMs + 1_000_000; // later than the transaction markers, which a search by timestamp also finds
   for (let i = 0; i < 40; i++) {
     const padding = pick(draw, [0, 0, 0, 300, 30_000]);
     const records = Array.from({ length: 1 + draw(pick(draw, [3, 25])) }, () => {
@@ -58,61 +61,58 @@ function matches({ key, text }: RecordsQuery, record: Consumed): boolean {
   return (key === "" || textOf(record.key) === key) && (text === "" || hasText);
 }
 
-test.each(SEEDS)(
-  "pages of any size, with any search, from any place, are the merged partitions: seed %i",
-  async (seed) => {
-    const draw = drawsFrom(seed);
-    const [topic, partitions] = [`mixed-${seed}`, 1 + draw(6)];
-    await fill(topic, partitions, draw);
-    const logs = { committed: await stage.consumed(topic), all: await stage.consumed(topic, false) };
-    for (let i = 0; i < 8; i++) {
-      const { offset, timestamp } = pick(draw, logs.all);
-      const query = queryOf(topic, {
-        partition: pick(draw, ["", "", `${draw(partitions)}`]),
-        from: pick(draw, ["", "", "beginning", `${offset}`, `@${timestamp}`]),
-        key: pick(draw, ["", "", "paris"]),
-        text: pick(draw, ["", "", "üNÏ", "a.c", "TRACE"]),
-        uncommitted: draw(4) === 0,
-      });
-      const beginOf = (partition: number) => {
-        if (!query.from.startsWith("@")) return Number(query.from) || 0;
-        return logs.all.find((one) => one.partition === partition && one.timestamp >= timestamp)?.offset ?? Infinity;
-      };
-      const log = logs[query.uncommitted ? "all" : "committed"].filter((one) =>
-        ["", `${one.partition}`].includes(query.partition),
-      );
-      const ahead = log.filter((one) => one.offset >= beginOf(one.partition));
-      const wanted = merged(ahead, query.from === "" ? "older" : "newer").filter((one) => matches(query, one));
+test.each(SEEDS)("pages of any size, search and start position equal the merged partitions: seed %i", async (seed) => {
+  const draw = drawsFrom(seed);
+  const [topic, partitions] = [`mixed-${seed}`, 1 + draw(6)];
+  await fill(topic, partitions, draw);
+  const logs = { committed: await stage.consumed(topic), all: await stage.consumed(topic, false) };
+  for (let i = 0; i < 8; i++) {
+    const { offset, timestamp } = pick(draw, logs.all);
+    const query = queryOf(topic, {
+      partition: pick(draw, ["", "", `${draw(partitions)}`]),
+      from: pick(draw, ["", "", "beginning", `${offset}`, `@${timestamp}`]),
+      key: pick(draw, ["", "", "paris"]),
+      text: pick(draw, ["", "", "üNÏ", "a.c", "TRACE"]),
+      uncommitted: draw(4) === 0,
+    });
+    const beginOf = (partition: number) => {
+      if (!query.from.startsWith("@")) return Number(query.from) || 0;
+      return logs.all.find((one) => one.partition === partition && one.timestamp >= timestamp)?.offset ?? Infinity;
+    };
+    const log = logs[query.uncommitted ? "all" : "committed"].filter((one) =>
+      ["", `${one.partition}`].includes(query.partition),
+    );
+    const ahead = log.filter((one) => one.offset >= beginOf(one.partition));
+    const wanted = merged(ahead, query.from === "" ? "older" : "newer").filter((one) => matches(query, one));
 
-      const options = { maxRecords: pick(draw, [7, 30, 100]), stepBytes: pick(draw, [1, 200_000, 1 << 25]) };
-      const steps = await stage.steps(query, options);
-      const what = JSON.stringify({ query, options });
-      expect(placesOf(steps), what).toEqual(wanted.map(placeOf));
-      expect(notesOf(steps), what).toEqual([]);
-      const total = (steps[0]?.searched ?? 0) + (steps[0]?.left ?? 0);
-      expect(
-        steps.reduce((sum, one) => sum + one.searched, 0),
-        what,
-      ).toBe(total);
+    const options = { maxRecords: pick(draw, [7, 30, 100]), stepBytes: pick(draw, [1, 200_000, 1 << 25]) };
+    const steps = await stage.steps(query, options);
+    const what = JSON.stringify({ query, options });
+    expect(placesOf(steps), what).toEqual(wanted.map(placeOf));
+    expect(notesOf(steps), what).toEqual([]);
+    const total = (steps[0]?.searched ?? 0) + (steps[0]?.left ?? 0);
+    expect(
+      steps.reduce((sum, one) => sum + one.searched, 0),
+      what,
+    ).toBe(total);
 
-      const at = draw(steps.length);
-      const back = await stage.steps(query, { cursor: steps[at]?.back ?? null, maxRecords: 100 });
-      const all = log.filter((one) => matches(query, one)).map(placeOf);
-      expect([...placesOf(back), ...placesOf(steps.slice(at))].sort(), `back from step ${at} of ${what}`).toEqual(
-        all.sort(),
-      );
-    }
-  },
-);
+    const at = draw(steps.length);
+    const back = await stage.steps(query, { cursor: steps[at]?.back ?? null, maxRecords: 100 });
+    const all = log.filter((one) => matches(query, one)).map(placeOf);
+    expect([...placesOf(back), ...placesOf(steps.slice(at))].sort(), `back from step ${at} of ${what}`).toEqual(
+      all.sort(),
+    );
+  }
+});
 
-test("no record is missed where a page is more than one fetch takes", async () => {
+test("no record is missed if a page needs more than one fetch", async () => {
   await stage.create("large", 1);
   for (let i = 0; i < 12; i++)
     await stage.append("large", 0, [stage.record(null, Buffer.alloc(i % 3 === 0 ? 10 : 400_000))]);
   expect(placesOf(await stage.steps(queryOf("large")))).toEqual(Array.from({ length: 12 }, (_, i) => `0:${11 - i}`));
 });
 
-test("the gaps of compaction are crossed in both directions", async () => {
+test("paging crosses compaction gaps in both directions", async () => {
   const configs = {
     "cleanup.policy": "compact",
     "internal.segment.bytes": "4000",
@@ -135,7 +135,7 @@ test("the gaps of compaction are crossed in both directions", async () => {
   await expect(wholeRecord(stage.client, "prices", 0, 71)).rejects.toThrow("has no record at offset 71");
 });
 
-test("among many partitions a page fetches only those whose turn may have come", async () => {
+test("among many partitions, a page fetches only those that may hold its next records", async () => {
   await stage.create("wide", 200);
   for (let i = 0; i < 200; i++) await stage.append("wide", (i * 7) % 200, [stage.record("k", "x".repeat(1_000))]);
   const all = await stage.consumed("wide");
@@ -149,7 +149,7 @@ test("among many partitions a page fetches only those whose turn may have come",
   }
 });
 
-test("a download has the lines of consume --json, also of records that the list has cut", async () => {
+test("a download has the lines of consume --json, even for records that the list has truncated", async () => {
   await stage.create("odd", 1);
   const headers = [null, "", "a", "b".repeat(600)].map((one) => ({
     key: "h",
@@ -174,7 +174,7 @@ test("a download has the lines of consume --json, also of records that the list 
   expect(placesOf([await step(queryOf("odd", { key: "0x002a" }))])).toEqual(["0:2"]);
 });
 
-test("a batch that is too large when decompressed is named, and those around it are shown", async () => {
+test("a batch that is too large when decompressed is reported, and its neighbors are shown", async () => {
   await stage.create("bomb", 1);
   for (const value of ["a", Buffer.alloc(33 << 20), "c"])
     await stage.append("bomb", 0, [stage.record(null, value)], { codec: "gzip" });
@@ -184,7 +184,7 @@ test("a batch that is too large when decompressed is named, and those around it 
   expect(notesOf(steps)).toEqual([expect.stringMatching(/^Offset 1 of partition 0 is omitted: .* more than 32 MiB/)]);
 });
 
-test("an open transaction is named, and its records are shown on request", async () => {
+test("an open transaction is reported, and its records are shown on request", async () => {
   await stage.create("pay", 1);
   await stage.append("pay", 0, [stage.record(null, "before")]);
   const end = await stage.begin("pay", 0, [stage.record(null, "open")]);
@@ -196,7 +196,7 @@ test("an open transaction is named, and its records are shown on request", async
   await end(false);
 });
 
-test("following waits for records, gives each once, and counts what it skips", async () => {
+test("following waits for records, returns each once, and counts the skipped records", async () => {
   await stage.create("live", 2);
   await stage.append("live", 0, [stage.record(null, "old")]);
   let cursor = (await step(queryOf("live"))).back;
@@ -219,7 +219,7 @@ test("following waits for records, gives each once, and counts what it skips", a
   expect(await poll()).toEqual([[], 0]);
 });
 
-test("what is typed wrong is named", async () => {
+test("invalid input is reported", async () => {
   await stage.create("typed", 2);
   await expect(step(queryOf("typed", { partition: "2" }))).rejects.toThrow("typed has no partition 2: it has 2");
   await expect(step(queryOf("typed", { from: "noon" }))).rejects.toThrow(/^from: must be earliest/);
@@ -230,8 +230,8 @@ test("what is typed wrong is named", async () => {
   await expect(step(queryOf("typed"), 1, back)).rejects.toThrow("deleted and created again");
 });
 
-// Last, since it restarts a broker.
-test("a partition without a leader and a damaged batch are named, and the rest is shown", async () => {
+// This test runs last because it restarts a broker.
+test("a leaderless partition and a corrupt batch are reported, and the rest is shown", async () => {
   await stage.create("t", 3);
   for (let i = 0; i < 5; i++)
     for (const partition of [0, 1, 2])
@@ -272,7 +272,7 @@ test("a partition without a leader and a damaged batch are named, and the rest i
     expect(notesOf(steps)).toEqual(["Offsets 20 to 29 (10) of partition 0 are omitted: corrupt on disk."]);
 });
 
-test("a step reads only in its turn", async () => {
+test("a step waits for a free concurrency slot before it reads", async () => {
   await stage.create("turns", 1);
   await stage.append("turns", 0, [stage.record("paris", "1")]);
   const turns = new StepTurns(1);

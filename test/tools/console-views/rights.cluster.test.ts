@@ -67,7 +67,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-test("each view works, names nothing else, and is in no audit log", async () => {
+test("each view works, reveals no other resource, and causes no audit log entry", async () => {
   const audited = vi.spyOn(AuditLog.prototype, "note");
   const memory = new ViewCache();
   const views = {
@@ -91,7 +91,7 @@ test("each view works, names nothing else, and is in no audit log", async () => 
   expect(audited).toHaveBeenCalledTimes(2);
 });
 
-test("DescribeActivity tells nothing of what is named without the right", async () => {
+test("DescribeActivity reveals nothing about requested resources that the user may not describe", async () => {
   const wants = { wantsLayout: true, wantsDisks: true, wantsLogs: true, wantsTraffic: true, wantsGroups: true };
   const ask = (more: object) => alice.askOwn(DescribeActivityRequest, DescribeActivityResponse, { ...wants, ...more });
   expect(await ask({ topics: ["secret"], group: "secret-group" })).toMatchObject({
@@ -105,7 +105,7 @@ test("DescribeActivity tells nothing of what is named without the right", async 
   expect((await ask({ span: "a week" }))?.errorCode).toBe(42);
 });
 
-test("a registry that is off is no error", async () =>
+test("a disabled schema registry is not an error", async () =>
   expect(await subjectsView(alice, {})).toEqual({ subjects: null }));
 
 test("DescribeReplication omits other topics, and catch-ups without DESCRIBE on the cluster", async () => {

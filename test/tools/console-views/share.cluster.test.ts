@@ -13,7 +13,7 @@ import { client as kafkajs, cluster, producerOf } from "../../testing/kit/stage.
 
 const sum = (steps: readonly number[] = []) => steps.reduce((all, one) => all + one, 0);
 
-test("a share group shows what is held and what has failed, and its lag leaves out what is done", async () => {
+test("a share group shows acquired and failed records, and its lag excludes completed records", async () => {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const { take, group } = await jobs(kafka, numbers(5));
   const { next, loop } = take({ prefetch: 0 });

@@ -13,7 +13,7 @@ import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 
-/** The last versions that name topics. */
+/** The last API versions that use topic names. */
 const BY_NAME = { produce: 12, fetch: 12, commit: 9 } as const;
 
 function atLeader<T>(client: KafkaClient, topic: string, index: number, run: (leader: KafkaClient) => Promise<T>) {
@@ -60,7 +60,7 @@ export function commit(client: KafkaClient, groupId: string, name: string, offse
   });
 }
 
-/** For faults that other tests stage: the overview has the sentence and the notes of `kontiki status`. */
+/** Checks that the overview has the same summary and notes as `kontiki status`, for faults that other tests inject. */
 export function expectVerdictOfStatus(client: KafkaClient): Promise<void> {
   const compare = async () => {
     const { text, data } = await status(client);
@@ -68,5 +68,5 @@ export function expectVerdictOfStatus(client: KafkaClient): Promise<void> {
     expect(text.split("\n")).toContain(sentence);
     expect(data).toMatchObject({ healthy, notes });
   };
-  return vi.waitFor(compare, { timeout: 20_000 }); // after a start the cluster may change between the two
+  return vi.waitFor(compare, { timeout: 20_000 }); // just after a start, the cluster may change between the two reads
 }

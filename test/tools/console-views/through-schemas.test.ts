@@ -1,4 +1,4 @@
-/** A search through schemas, with a registry that is slow, silent or has huge schemas. */
+/** A search that decodes records with schemas, against a registry that is slow, unresponsive or has huge schemas. */
 import { expect, test } from "vitest";
 import type { RegistryTransport } from "../../../src/client/schemas/transport.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
@@ -15,14 +15,14 @@ const INT = { status: 200, body: JSON.stringify({ schema: '"int"' }) };
 /** 42 in Avro. */
 const BODY = Uint8Array.of(84);
 
-/** Each look at it takes `stepMs`, and a timer that is not cancelled at once fires. */
+/** A clock that advances by `stepMs` on each read, and fires any timer that is not cancelled immediately. */
 function clockOf(stepMs: number): Clock {
   let nowMs = 0;
   const after = (ms: number, fire: () => void) => {
     const turn = setImmediate(() => ((nowMs += ms), fire()));
     return { cancel: () => clearImmediate(turn) };
   };
-  return { nowMs: () => (nowMs += stepMs), after } as Clock; // nothing else is used
+  return { nowMs: () => (nowMs += stepMs), after } as Clock; // the search uses no other Clock method
 }
 
 /** Searches one batch, whose records have these ids, for "42". */
@@ -45,7 +45,7 @@ async function search(ids: readonly number[], call: RegistryTransport["call"], d
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i);
 
 test.each(["older", "newer"] as const)(
-  "towards %s records it misses none whose schema has to be fetched",
+  "a search towards %s records misses no record whose schema has to be fetched",
   async (way) => {
     const asked: string[] = [];
     const found = await search(
@@ -58,26 +58,26 @@ test.each(["older", "newer"] as const)(
   },
 );
 
-test("other binary data costs few requests and no note", async () => {
+test("other binary data causes few requests and no note", async () => {
   let calls = 0;
   const found = await search(upTo(3_000), () => (calls++, Promise.resolve(registryError(40403, "none"))), "newer");
   expect(found.notes).toEqual([]);
   expect(calls).toBeLessThan(120);
 });
 
-test("it ends and says so where the registry is silent", async () => {
+test("the search ends with a note if the registry does not respond", async () => {
   const { offsets, notes } = await search([1, 1], () => new Promise(() => undefined), "newer");
   expect([offsets, notes]).toEqual([[], [expect.stringMatching(/only as bytes: .* did not respond in time/)]]);
 });
 
-test("it ends and says so where decoding takes too long", async () => {
+test("the search ends with a note if decoding takes too long", async () => {
   const ids = upTo(SCHEMA_TIMES.allMs / 10).map(() => 1);
   const { offsets, notes, endsStep } = await search(ids, () => Promise.resolve(INT), "newer", 10);
   expect([offsets.length > 0, offsets.length < ids.length, endsStep]).toEqual([true, true, true]);
   expect(notes).toEqual([expect.stringMatching(/takes too long/)]);
 });
 
-test("it stops fetching references that would fill the memory", async () => {
+test("the search stops fetching schema references that would exhaust memory", async () => {
   let calls = 0;
   const schema = " ".repeat(4 << 20);
   const call = () => {

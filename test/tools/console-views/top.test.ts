@@ -45,7 +45,7 @@ function press(from: State, keys: readonly string[], pageAt: (state: State) => P
   return keys.reduce((state, key) => onKey(state, key, draw(state, pageAt(state))) ?? expect.unreachable(), from);
 }
 
-test("a frame fills any terminal and no more, shows the selection, and lets no control character through", () => {
+test("a frame fits any terminal exactly, shows the selection, and contains no control characters", () => {
   const state = press(initialState({ kind: "group", name: HOSTILE }, "1h"), ["end"], () => ONE);
   for (const columns of [1, 12, 30, 45, 80, 200])
     for (const rows of [1, 3, 8, 24, 70]) {
@@ -65,7 +65,7 @@ test("without colours only bold, faint and inverse are left", () => {
   expect(text(false)).not.toMatch(/\u001b\[3\d/);
 });
 
-test("keys walk through a list that is longer than one answer, open, explain and come back", () => {
+test("keys scroll through a list longer than one response, open and explain an item, and go back", () => {
   const last = press(initialState({ kind: "groups" }, "5m"), ["end", "up"]);
   expect(requestOf(last).offset).toBe(1_000);
   expect(press(last, ["return"]).here.route).toEqual({ kind: "group", name: "group-1198" });
@@ -78,12 +78,12 @@ test("keys walk through a list that is longer than one answer, open, explain and
   expect(onKey(last, "q", draw(last, listAt(last)))).toBeNull();
 });
 
-test("a sparkline rises from zero, keeps peaks when it is narrow, and has gaps where nothing is known", () => {
+test("a sparkline starts at zero, keeps peaks when it is narrow, and has gaps for missing data", () => {
   expect(sparkline([null, 0, 1, 35, 70], 5)).toBe(" ▁▂▅█");
   expect(sparkline([0, 0, 70, 0, null, null], 3)).toBe("▁█ ");
 });
 
-test("graphs give way to tables, and a table that is cut says so", () => {
+test("tables take priority over graphs, and a truncated table is marked", () => {
   const table = (name: string) => ({
     name,
     columns: [name],

@@ -28,7 +28,7 @@ afterAll(() => cluster.end());
 const settle = () => cluster.world.clock.sleep(500);
 const ask = <T>(work: (client: KafkaClient) => Promise<T>) => cluster.withClient(1, work);
 
-/** @returns the preview of a form, which can apply itself later */
+/** @returns the form's preview, with a function that applies it later */
 function change<Form>(
   preview: (client: KafkaClient, form: Form) => Promise<Preview>,
   apply: (client: KafkaClient, form: Form, plan: string) => Promise<Applied>,
@@ -65,7 +65,7 @@ async function createAgain(topic: string, values: readonly string[]): Promise<vo
 const exists = async (topic: string) =>
   (await ask((client) => listTopics(client, { internal: false }))).text.includes(topic);
 
-test("a setting takes units, returns to its default, and is not changed over another change", async () => {
+test("a setting accepts units, can be reset to its default, and does not overwrite a concurrent change", async () => {
   await cluster.createTopic("tuned", [1]);
   const name = "max.message.bytes";
   const now = async () =>
@@ -84,7 +84,7 @@ test("a setting takes units, returns to its default, and is not changed over ano
   expect(await now()).toBe(usual);
 });
 
-test("a retention that deletes records says how many, and a preview that had none to count is void", async () => {
+test("a retention preview counts the records to delete, and a count of zero expires if some appear", async () => {
   await cluster.createTopic("aging", [1]);
   const form = { topic: "aging", name: "retention.ms", value: "1h" };
   const harmless = await configure(form);
@@ -106,7 +106,7 @@ test("partitions are added once, and never removed", async () => {
   expect((await addPartitions(form("5"))).summary).toContain("get 2 new partitions");
 });
 
-test("emptying deletes the records that were counted, not later ones, nor those of another topic", async () => {
+test("emptying deletes the counted records, but not later records or those of another topic", async () => {
   for (const topic of ["full", "other"]) {
     await cluster.createTopic(topic, [1, 2]);
     await cluster.produce(topic, 0, ["a", "b", "c"]);
@@ -130,7 +130,7 @@ test("emptying deletes the records that were counted, not later ones, nor those 
   expect(await valuesIn("full")).toEqual(["new"]);
 });
 
-test("a topic that is written to is deleted, and one that was created again after the preview is not", async () => {
+test("a topic that is being written to is deleted, but a topic recreated after the preview is not", async () => {
   await cluster.createTopic("doomed", [1]);
   const form = { topic: "doomed" };
   const ofFormer = await remove(form);
@@ -144,7 +144,7 @@ test("a topic that is written to is deleted, and one that was created again afte
   expect(await exists("doomed")).toBe(false);
 });
 
-test("the letters of the preview are put back once, and a later one waits and still counts as given up", async () => {
+test("previewed dead letters are redriven once, and a later one remains and still counts as given up", async () => {
   await cluster.createTopic("mails", [1, 2]);
   await cluster.createTopic("dlq.mails", [3], { "errors.deadletterqueue.group.enable": "true" });
   const view = () => ask((client) => deadLettersView(client, "mailers"));

@@ -27,7 +27,7 @@ async function stage(from: TestClusterOptions = {}, to: TestClusterOptions = {})
   return { ...pair, ...(await producerOf(client(pair.source), { idempotent: true })), admin, cut, commit };
 }
 
-test("the topic is created with the source's partitions and settings, also those that it has from its brokers", async () => {
+test("the topic is created with the source's partitions and settings, including broker defaults", async () => {
   const config = { "message.timestamp.type": "LogAppendTime", "segment.ms": 60_000, "local.retention.ms": 5 };
   const both = await stage({ settings: { "log.retention.ms": -1 }, topics: { orders: { partitions: 3, config } } });
   const messages = [0, 1, 2].map((partition) => ({ partition, key: "k", value: null, headers: { by: "till" } }));
@@ -48,7 +48,7 @@ test("the topic is created with the source's partitions and settings, also those
   expect((await copied(both)).data).toMatchObject({ complete: true, records: 0 });
 });
 
-test("aborted records stay behind, an open transaction waits, and a consumer reads across the markers", async () => {
+test("aborted records are not copied, an open transaction waits, and a consumer reads past the markers", async () => {
   const both = await stage();
   const { producer } = await producerOf(client(both.source), { transactionalId: "till", idempotent: true });
   const begin = async (value: string) => {
@@ -71,7 +71,7 @@ test("aborted records stay behind, an open transaction waits, and a consumer rea
   await until(() => expect(seen).toEqual(["a", "b"]));
 });
 
-test("the target's first producer has the id of the source's, and its records are no duplicates", async () => {
+test("records are not dropped as duplicates if a target producer has the id of a source producer", async () => {
   const both = await stage();
   await both.send(["old"]);
   await copied(both);
@@ -79,7 +79,7 @@ test("the target's first producer has the id of the source's, and its records ar
   expect(await valuesOf(both.target)).toEqual(["old", "new"]);
 });
 
-test("a log that begins within a batch, beyond 2^31, begins there on every replica", async () => {
+test("a log that begins within a batch, beyond offset 2^31, begins there on every replica", async () => {
   const both = await stage({}, { nodes: 3 });
   const far = 5 * 2 ** 31 + 7;
   await withClient(both.source, async (one) => {
@@ -100,7 +100,7 @@ test("a log that begins within a batch, beyond 2^31, begins there on every repli
   }
 });
 
-test("a lost acknowledgement neither doubles a record nor miscounts it", async () => {
+test("a lost acknowledgement neither duplicates a record nor miscounts it", async () => {
   const both = await stage();
   await both.send(["a", "b"]);
   const { askOwn } = KafkaClient.prototype;
@@ -131,7 +131,7 @@ test("records of another producer in the target stop the copy, before it and whi
   expect(await valuesOf(both.target)).toEqual(["a", "foreign"]);
 });
 
-test("a source topic that was created anew is another source", async () => {
+test("a recreated source topic counts as a different source", async () => {
   const both = await stage();
   await both.send(["a"]);
   await copied(both);
@@ -141,7 +141,7 @@ test("a source topic that was created anew is another source", async () => {
   await expect(copied(both)).rejects.toThrow("or the source topic was recreated");
 });
 
-test("records that the source has deleted meanwhile stop the copy unless they are skipped, and copied ones stay", async () => {
+test("records deleted in the source meanwhile stop the copy unless skipped, and copied records are kept", async () => {
   const both = await stage();
   await both.send(["a"]);
   await copied(both);
@@ -168,14 +168,14 @@ test("a copy is not complete if the target's shorter retention has deleted a par
   expect((await copied(both, { final: true, skipMissing: true })).exitCode).toBe(0);
 });
 
-test("nor if that retention is about to", async () => {
+test("a copy is not complete if the target's shorter retention is about to delete a part of it", async () => {
   const both = await stage({ settings: { "log.retention.ms": -1 } }, { topics: { orders: {} } });
   await both.producer.send({ topic: "orders", messages: [{ value: "old", timestamp: "1000" }] });
   expect((await copied(both, { final: true })).exitCode).toBe(1);
   expect(await valuesOf(both.target)).toEqual(["old"]);
 });
 
-test("groups go on where they were, are never put back, and can follow after the producers have moved", async () => {
+test("groups resume at their offsets, are never rewound, and can move after the producers have moved", async () => {
   const both = await stage();
   const states = async (options = {}) =>
     (await copied(both, options)).data.groups.map(({ group, state, offsets }) => [group, state, offsets[0]?.target]);
@@ -202,7 +202,7 @@ test("groups go on where they were, are never put back, and can follow after the
   });
 });
 
-test("what cannot be copied is refused with the reason", async () => {
+test("what cannot be copied is rejected with the reason", async () => {
   const topics = { orders: { partitions: 2 }, large: {} };
   const both = await stage({ topics }, { topics: { orders: {}, large: { config: { "max.message.bytes": 100 } } } });
   await both.send(["x".repeat(200)], { topic: "large" });

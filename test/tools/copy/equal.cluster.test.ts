@@ -53,7 +53,7 @@ test.each(SEEDS)("source and target are equal, seed %i", async (seed) => {
 
   await write(30);
   for (const till of tills) await end(till);
-  await source.advance("10m"); // compaction
+  await source.advance("10m"); // lets compaction run
   await cutAt(
     source,
     (await bounds(source)).map(({ end }) => draw(Math.ceil(end / 2) + 1)),
@@ -62,7 +62,8 @@ test.each(SEEDS)("source and target are equal, seed %i", async (seed) => {
 
   let isStopped = false;
   const copiers = [1, 2].map(() => copied({ source, target }, { follow: true, isStopped: () => isStopped }));
-  await source.fail({ api: "Fetch", close: "mid-response", times: 2 }).whenStruck(); // so they have connected
+  // waits until the copiers have connected
+  await source.fail({ api: "Fetch", close: "mid-response", times: 2 }).whenStruck();
   for (let round = 0; round < 3; round++) {
     const leader = (await target.partitions("orders"))[draw(PARTITIONS)]!.leader!;
     const fault = async () => {

@@ -1,4 +1,4 @@
-/** A copy of topics that match, while the source changes. */
+/** A copy of the topics that match a pattern, while the source changes. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
@@ -29,7 +29,7 @@ async function send(kafka: TestCluster, topic: string, partition = 0, value = "a
 const grow = (kafka: TestCluster, name: string, partitions: number) =>
   withClient(kafka, (one) => createPartitions(one, [{ name, partitions }]));
 
-test("added partitions and new topics that match are copied with their groups, and a deleted one ends nothing", async () => {
+test("new partitions and matching topics are copied with their groups, and a deleted topic stops nothing", async () => {
   const both = { source: await cluster({ topics: { other: {} } }), target: await cluster({ topics: {} }) };
   const selection = { topics: ["g.*"], exclude: [".*-test"] };
   await expect(copied(both, selection)).rejects.toThrow("source: --topic 'g.*' matches no topic");
@@ -57,7 +57,7 @@ test("added partitions and new topics that match are copied with their groups, a
   expect(names.filter((name) => !name?.startsWith("__")).sort()).toEqual(["g1", "gone"]);
 });
 
-test("a target's topic with other records is neither filled nor widened, and the copy is not complete", async () => {
+test("a target topic with foreign records gets no records or partitions, and the copy is not complete", async () => {
   const both = { source: await cluster({ topics: { g1: {} } }), target: await cluster({ topics: { g1: {}, g2: {} } }) };
   await send(both.target, "g2", 0, "foreign");
   await grow(both.source, "g1", 2);
@@ -73,7 +73,7 @@ test("a target's topic with other records is neither filled nor widened, and the
   expect(await bounds(both.target, "g2")).toEqual([{ start: 0, end: 1 }]);
 });
 
-test("a batch from before the limit was lowered arrives, and the target ends with the source's limit", async () => {
+test("a batch written before the size limit was lowered is copied, and the target gets the lower limit", async () => {
   const both = { source: await cluster(), target: await cluster({ topics: {} }) };
   await send(both.source, "orders", 0, "x".repeat(5_000));
   const configs = [["max.message.bytes", "1000"]] as const;
@@ -105,7 +105,7 @@ test("a limit that an operator sets while the copy has raised it is kept", async
   expect(await both.target.settings("orders")).toMatchObject({ "max.message.bytes": "70000" });
 }, 40_000);
 
-test("a named topic that is deleted ends the copy", async () => {
+test("deleting an explicitly named topic ends the copy", async () => {
   const both = { source: await cluster(), target: await cluster({ topics: {} }) };
   await send(both.source, "orders");
   const { says } = following(both, {});
@@ -114,7 +114,7 @@ test("a named topic that is deleted ends the copy", async () => {
   await says("ended: source: topic orders was deleted during the copy");
 });
 
-test("a target's topic that cannot be verified for now gets no partitions", async () => {
+test("a target topic that cannot be verified yet gets no new partitions", async () => {
   const both = { source: await cluster(), target: await cluster() };
   await send(both.target, "orders", 0, "foreign");
   await send(both.source, "orders");

@@ -148,7 +148,7 @@ test("a backup includes a topic that its bootstrap broker learns of only after t
   await source.createTopics({ late: { partitions: 1 } });
   let isKnown = false;
   rewriteMetadata(source, (broker, response, names) => {
-    isKnown ||= broker === 2 && names?.includes("orders") === true; // the comparison of leaders
+    isKnown ||= broker === 2 && names?.includes("orders") === true; // the request that compares the leaders
     return isKnown ? response : { ...response, topics: response.topics.filter(({ name }) => name !== "late") };
   });
   await backedUp(source, store);

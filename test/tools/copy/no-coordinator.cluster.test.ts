@@ -25,7 +25,7 @@ async function withGroup() {
   return { source, store };
 }
 
-/** Once the cause is named, the command's time to wait is over. */
+/** Once the cause has been reported, the clock jumps ahead so that the command times out. */
 function impatientLine({ reach: { clock } }: KafkaClient) {
   const line = silentLine();
   const nowMs = clock.nowMs.bind(clock);
@@ -33,7 +33,7 @@ function impatientLine({ reach: { clock } }: KafkaClient) {
   return line;
 }
 
-test("a copy names the cause before it waits, and then says that the records have arrived", async () => {
+test("a copy reports the cause before it waits, and then reports that the records were copied", async () => {
   const [{ source }, target] = [await withGroup(), await oneNode()];
   const options = { topics: ["orders"], groups: null, final: true, isStopped: () => false };
   const message = await withClient(source, (from) =>
@@ -50,7 +50,7 @@ test("a copy names the cause before it waits, and then says that the records hav
   expect((await typed(`${again} ${/--no-\w+/.exec(message)?.[0]}`, target)).code).toBe(0);
 });
 
-test("a restore names the cause before it waits, and the command that does without groups", async () => {
+test("a restore reports the cause before it waits, and suggests a command that omits groups", async () => {
   const [{ source, store }, target] = [await withGroup(), await oneNode()];
   await backedUp(source, store);
   let message = "";
@@ -65,7 +65,7 @@ test("a restore names the cause before it waits, and the command that does witho
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 
-test("brokers that are still starting are waited for", async () => {
+test("a copy or restore waits for brokers that are still starting", async () => {
   const [{ source }, target] = [await withGroup(), await emptyCluster({ nodes: 1 })];
   const refusal = {
     errorCode: errorCode("COORDINATOR_NOT_AVAILABLE"),

@@ -47,7 +47,7 @@ test.each([
   expect(await offsetOf(both.target, "audit")).toBe(after);
 });
 
-test("no group is set back if one has members in the target, or no offsets in the source", async () => {
+test("no group is rewound if any group has members in the target, or no offsets in the source", async () => {
   const both = await stage();
   const { seen } = await consumerOf(client(both.target), { groupId: "billing" });
   await until(() => expect(seen).toEqual(["b", "c"]));

@@ -10,7 +10,10 @@ import {
 import { yieldsToPressure } from "../../../src/broker/log/delete/disk-pressure-deletion.js";
 import * as broker from "../../../src/broker/log/directory/free-space-levels.js";
 
-/** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */
+/**
+ * A disk with 910 free bytes above its reserve plus the margin, and 830 above the threshold for deletion under
+ * pressure.
+ */
 const disk = (more: Partial<TargetDisk> = {}): TargetDisk => ({
   ...{ broker: 1, folder: "/data", freeBytes: 1_000, reserveBytes: 80, isCordoned: false, atRisk: [] },
   replicas: new Map(),
@@ -27,7 +30,7 @@ const orders = (bytes: number, more: Partial<Incoming> = {}): Incoming => ({
 const holds = (topic: string, bytes: number) => new Map([[`${topic}-0`, { topic, bytes }]]);
 const verdict = (disks: readonly TargetDisk[], ...incoming: Incoming[]) => checkDiskSpace({ disks }, incoming).is;
 
-test("a disk is filled up to its reserve, or up to where it would delete records", () => {
+test("a disk is filled up to its reserve, or up to the threshold for deleting records", () => {
   for (const replicas of [new Map<string, never>(), holds("orders", 0)]) {
     expect([910, 911].map((bytes) => verdict([disk({ replicas })], orders(bytes)))).toEqual(["enough", "short"]);
     expect([830, 831].map((bytes) => verdict([disk({ replicas, atRisk: ["clicks"] })], orders(bytes)))).toEqual([
@@ -41,7 +44,7 @@ test("a disk is filled up to its reserve, or up to where it would delete records
   }
 });
 
-test("a refusal names the disk and the topics that would lose records", () => {
+test("a rejection names the disk and the topics that would lose records", () => {
   expect(checkDiskSpace({ disks: [disk({ atRisk: ["clicks"] })] }, [orders(900)])).toMatchObject({
     text: expect.stringContaining(
       "900 bytes: disk /data of broker 1 has 830 bytes left before records are deleted early to free space (clicks may lose records",
@@ -62,7 +65,7 @@ test("each replica needs a broker of its own, and a partition one disk", () => {
   expect(verdict([{ ...large, isCordoned: true }, small], orders(5_000))).toBe("short");
 });
 
-test("a partition that exists counts on its own disk, and one that is replaced frees its bytes", () => {
+test("an existing partition counts on its current disk, and a replaced partition frees its bytes", () => {
   const disks = [disk({ replicas: holds("orders", 500), atRisk: ["orders"] })];
   expect(verdict([...disks, disk({ broker: 2, freeBytes: 100_000 })], orders(900))).toBe("short");
   expect([1_410, 1_411].map((bytes) => checkDiskSpace({ disks }, [orders(bytes)], ["orders"]).is)).toEqual([
@@ -71,7 +74,7 @@ test("a partition that exists counts on its own disk, and one that is replaced f
   ]);
 });
 
-test("disks that cannot be seen are a note, and nothing to write needs no room", () => {
+test("disks that cannot be inspected produce a note, and writing nothing needs no space", () => {
   expect(checkDiskSpace({ unknown: "hidden" }, [orders(1)])).toEqual({
     is: "unknown",
     text: "free disk space was not checked: hidden",
@@ -79,7 +82,7 @@ test("disks that cannot be seen are a note, and nothing to write needs no room",
   expect(verdict([disk({ freeBytes: 0 })], orders(0))).toBe("enough");
 });
 
-test("only a topic that leaves it to the disk is deleted early", () => {
+test("a topic is deleted early only if its settings allow deletion under pressure", () => {
   const usual = {
     "kontiki.retention.under.pressure": "delete",
     "cleanup.policy": "delete",
@@ -102,11 +105,11 @@ test("only a topic that leaves it to the disk is deleted early", () => {
   ]);
 });
 
-test("deleting begins where the brokers begin it", () => {
+test("the threshold for early deletion is the same as the brokers' threshold", () => {
   for (const reserveBytes of [0, 81, 2 ** 30]) expect(nearBytesOf(reserveBytes)).toBe(broker.nearBytesOf(reserveBytes));
 });
 
-test.each([0, 3_649, 3_650, 36_500])("a retention of %i days means what it means to the brokers", (days) => {
+test.each([0, 3_649, 3_650, 36_500])("a retention of %i days is interpreted as the brokers interpret it", (days) => {
   const retentionMs = days * 86_400_000;
   const settings = {
     "kontiki.retention.under.pressure": "delete",

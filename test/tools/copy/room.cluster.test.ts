@@ -1,4 +1,4 @@
-/** A copy into a cluster that is short of room. */
+/** A copy into a cluster that is short of disk space. */
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { bytesLeft } from "../../../src/tools/copy/size-estimate.js";
@@ -39,7 +39,10 @@ const reserve = (kafka: TestCluster, percent: number) =>
     }),
   );
 
-/** The source has 3 MiB, and the target room for less. With keep, other files seem to have taken its disk. */
+/**
+ * The source has 3 MiB, and the target has less free space. With keep, the target's responses are altered as if other
+ * files filled its disk.
+ */
 async function stage(pressure: string) {
   const settings = { [PRESSURE]: pressure };
   const both = { source: await cluster(), target: await cluster({ topics: { quiet: {} }, settings }) };
@@ -63,7 +66,7 @@ describe.each([
 ])("with %s", (pressure, limit) => {
   const named = `disk \\S+ of broker 1 has .* left before (${limit})`;
 
-  test("what does not fit is refused before a topic is created, also in a dry run", async () => {
+  test("a copy that does not fit is rejected before any topic is created, even in a dry run", async () => {
     const both = await stage(pressure);
     const dry = await copied(both, { dryRun: true });
     expect(dry).toMatchObject({ exitCode: 1, data: { room: "short", topics: [{ exists: false, behind: 6 }] } });
@@ -82,7 +85,7 @@ describe.each([
     expect((await copied(both, { final: true })).exitCode).toBe(0);
   });
 
-  test("without that check it waits, names the disk, can be stopped, and goes on once there is room", async () => {
+  test("without the size check, a copy waits, names the disk, can be stopped, and resumes when space is free", async () => {
     const both = await stage(pressure);
     const waits = (warnings: readonly string[]) =>
       warnings.some((one) => new RegExp(`^waiting for disk space: .*${named}`).test(one));
@@ -100,7 +103,7 @@ describe.each([
   });
 });
 
-test("the gate counts what it has let pass, and a wait at it can be stopped", async () => {
+test("the disk space gate counts the bytes that it has admitted, and waiting at it can be stopped", async () => {
   const { target } = await stage("keep");
   await withClient(target, async (one) => {
     const [side, warnings] = [new ClusterClient(one), [] as string[]];
@@ -113,7 +116,7 @@ test("the gate counts what it has let pass, and a wait at it can be stopped", as
   });
 });
 
-test("a copy is not complete on a disk that deletes it under pressure", async () => {
+test("a copy is not complete if the target deletes copied records under disk pressure", async () => {
   const both = { source: await cluster(), target: await cluster({ topics: {}, settings: { [PRESSURE]: "delete" } }) };
   await fill(both.source, "orders", 0.5);
   expect((await copied(both, { final: true })).exitCode).toBe(0);
@@ -125,7 +128,7 @@ test("a copy is not complete on a disk that deletes it under pressure", async ()
   );
 });
 
-test("nor if a topic that it has created begins later than the source's", async () => {
+test("a copy is not complete if a topic that it created starts at a later offset than the source", async () => {
   const both = { source: await cluster(), target: await cluster({ topics: {} }) };
   await (await producerOf(client(both.source))).send(["a", "b", "c"]);
   await copied(both);
@@ -137,7 +140,7 @@ test("nor if a topic that it has created begins later than the source's", async 
   expect((await copied(both, { final: true, skipMissing: true })).text).toMatch(/; 2 offsets skipped$/);
 });
 
-test("unless what it lacks is beyond the source's own retention, which is said", async () => {
+test("a copy is complete, with a note, if the missing records are beyond the source's retention", async () => {
   const both = { source: await cluster(), target: await cluster({ topics: {} }) };
   const messages = [{ value: "expired", timestamp: "1000" }, { value: "a" }, { value: "b" }];
   await (await producerOf(client(both.source))).producer.send({ topic: "orders", messages });
@@ -151,7 +154,7 @@ test("unless what it lacks is beyond the source's own retention, which is said",
   expect((await copied(both, { final: true })).exitCode).toBe(1);
 });
 
-test("the bytes that are left are the share of the offsets that are", () => {
+test("the remaining bytes are estimated in proportion to the remaining offsets", () => {
   const source = { start: 100, end: 200, bytes: 1_000 };
   expect([0, 100, 150, 200, 300].map((end) => bytesLeft(source, end))).toEqual([1_000, 1_000, 500, 0, 0]);
 });

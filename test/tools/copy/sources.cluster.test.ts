@@ -1,4 +1,7 @@
-/** Sources that are not as a new Kontiki cluster is: old values, empty tails, slow reads, groups of others and groups that go back. */
+/**
+ * Sources that differ from a new Kontiki cluster: legacy setting values, empty log tails, slow reads, other teams'
+ * groups and rewound groups.
+ */
 import { expect, test, vi } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
@@ -63,7 +66,7 @@ const setGroup = (kafka: TestCluster, group: string, offset: number) =>
     withCoordinator(one, group, (at) => commit(at, group, [{ topic: "orders", partition: 0, offset, metadata: null }])),
   );
 
-test("values below the target's least are raised, and others that it refuses are left out, each with a note", async () => {
+test("values below the target's minimum are raised and other rejected values omitted, each with a note", async () => {
   const both = await stage();
   const below = Object.fromEntries([...MIN_VALUES].map(([name, least]) => [name, String(least - 1)]));
   both.showSettings({ ...below, "compression.lz4.level": "99", "index.interval.bytes": "100" });
@@ -78,7 +81,7 @@ test("values below the target's least are raised, and others that it refuses are
   for (const [name, least] of MIN_VALUES) expect(topicSetting(name)?.min).toBe(least);
 });
 
-test("a refused value that decides which records stay is left to the user, before any topic is created", async () => {
+test("a rejected value that affects which records are kept stops the copy before any topic is created", async () => {
   const both = await stage();
   both.showSettings({ "cleanup.policy": "archive" });
   await follow(await refusalOf(copied(both)));
@@ -104,14 +107,14 @@ test("a log whose last offsets have no batch is copied to its end, and its group
   expect(await bounds(both.target)).toEqual([{ start: 0, end: 8 }]);
 });
 
-test("a read that takes longer than a fetch waits for new records is waited for", async () => {
+test("a copy waits for a read that takes longer than the fetch's maximum wait", async () => {
   const both = await stage();
   both.showFetched((one, { maxWaitMs }) => (maxWaitMs < 5_000 ? { ...one, records: new Uint8Array(0) } : one));
   expect(await copied(both, { final: true })).toMatchObject({ exitCode: 0, warnings: [] });
   await expectEqual(both);
 });
 
-test("a source that gives up its reads from tiered storage is asked again, and loses nothing", async () => {
+test("a fetch is retried without loss if the source abandons its reads from tiered storage", async () => {
   const both = await stage();
   let empty = 0;
   both.showSettings({ "remote.storage.enable": "true" });
@@ -120,7 +123,7 @@ test("a source that gives up its reads from tiered storage is asked again, and l
   expect(await valuesOf(both.target)).toEqual(["a", "b", "c"]);
 });
 
-test("no tail is empty if the answer took long, its last offset has a record, or its end moves", async () => {
+test("a tail is not empty if the response was slow, its last offset has a record, or its end moves", async () => {
   const both = await stage();
   const nothing = { records: new Uint8Array(0) };
   await withClient(both.source, async (one) => {
@@ -169,7 +172,7 @@ test("the source's transactional ids are reported, and the copy is complete even
   });
 });
 
-test("the group of another team is named and left out, unless it was asked for", async () => {
+test("another team's group is reported and skipped, unless it was explicitly requested", async () => {
   const both = await stage({ settings: WITH_ACLS });
   for (const group of ["billing", "payroll"]) await setGroup(both.source, group, 1);
   await withClient(both.source, (one) =>
@@ -183,7 +186,7 @@ test("the group of another team is named and left out, unless it was asked for",
   await until(async () => expect((await copied(both)).data.groups).toHaveLength(2));
 });
 
-test("a group that was set back in the source is not complete until it is set back in the target", async () => {
+test("a group that was rewound in the source is not complete until it is rewound in the target", async () => {
   const both = await stage();
   await setGroup(both.source, "billing", 3);
   await copied(both);
@@ -201,7 +204,7 @@ test("a group that was set back in the source is not complete until it is set ba
   });
 });
 
-test("all topics means those that the source has at the end", async () => {
+test("copying all topics covers the topics that the source has when the copy ends", async () => {
   const both = await stage();
   let creating: Promise<unknown> | undefined;
   both.showFetched((one) => (creating ??= both.source.createTopics({ late: {} })).then(() => one));
@@ -211,7 +214,7 @@ test("all topics means those that the source has at the end", async () => {
   });
 });
 
-test("a topic that only the target compacts is no complete copy", async () => {
+test("a copy is not complete if only the target compacts the topic", async () => {
   const both = await stage();
   await both.source.createTopics({ empty: {} });
   await both.target.createTopics({ empty: { config: { "cleanup.policy": "compact" } } });
@@ -220,7 +223,7 @@ test("a topic that only the target compacts is no complete copy", async () => {
   );
 });
 
-test("the commands that refusals name mend the target", async () => {
+test("the commands suggested in errors fix the target", async () => {
   const small = { orders: { config: { "max.message.bytes": 50 } }, wide: {} };
   const both = await stage({ topics: { orders: {}, wide: { partitions: 2 } } }, { topics: small });
   const run = () => copied(both, { topics: null, final: true });
@@ -235,7 +238,7 @@ test("the commands that refusals name mend the target", async () => {
   expect((await until(run)).exitCode).toBe(0);
 });
 
-test("a user who may not see disks gets a note with the right that is missing", async () => {
+test("a user who may not describe disks gets a note that names the missing permission", async () => {
   const both = await stage({}, { settings: WITH_ACLS });
   const rules = rulesOf({ allow: ["ANONYMOUS"], cluster: true, operation: ["create"] });
   await withClient(both.target, (one) => addAcls(one, rules));
@@ -246,7 +249,7 @@ test("a user who may not see disks gets a note with the right that is missing", 
   });
 });
 
-test("a user who follows each refusal gets all the rights that a copy needs, on both sides", async () => {
+test("following the advice of each error grants all permissions that a copy needs, on both clusters", async () => {
   const both = await stage({ settings: WITH_ACLS }, { settings: WITH_ACLS, topics: { orders: {} } });
   await cutAt(both.source, [1]);
   const rules = rulesOf({ allow: ["ANONYMOUS"], topic: ["orders"], operation: ["describe"] });

@@ -23,7 +23,7 @@ interface Data {
   readonly groups: readonly CopiedGroup[];
 }
 
-/** @param warnings gets them while it runs */
+/** @param warnings receives the warnings while the copy runs */
 export async function copied({ source, target }: Pair, options: Partial<CopyOptions> = {}, warnings: string[] = []) {
   const line = { everyMs: 60_000, note: () => undefined, warn: (text: string) => void warnings.push(text) };
   const all = { topics: ["orders"], groups: null, isStopped: () => false, ...options };
@@ -38,7 +38,11 @@ export const bounds = (kafka: TestCluster, topic = "orders") =>
     [...(await boundsOf(client, topic, null))].sort(([a], [b]) => a - b).map(([, { start, end }]) => ({ start, end })),
   );
 
-/** What is committed in the source is all that anybody can read in the target, and both logs begin and end alike. @returns the records */
+/**
+ * Checks that the target's readable records are exactly the source's committed records, and that both logs have the
+ * same start and end offsets.
+ * @returns the records
+ */
 export async function expectEqual({ source, target }: Pair, topic = "orders") {
   const records = await source.records(topic);
   expect(await target.records(topic, { isolation: "read_uncommitted" })).toEqual(records);
@@ -56,7 +60,10 @@ export async function cutAt(kafka: TestCluster, offsets: readonly number[]): Pro
 
 const { ask } = KafkaClient.prototype;
 
-/** Makes a cluster look otherwise to our commands, for the rest of the test. @returns what adds a change of the responses to one API */
+/**
+ * Alters the responses that our commands get from a cluster, for the rest of the test.
+ * @returns a function that registers a rewrite for one API
+ */
 export function disguise(kafka: TestCluster) {
   type Change = (answer: unknown, question: unknown) => unknown;
   const changes = new Map<number, Change>();
@@ -73,7 +80,7 @@ export function disguise(kafka: TestCluster) {
   ) => void changes.set(request.key, change as Change);
 }
 
-/** Runs the first command that a message has in quotes. @returns what it prints */
+/** Runs the first quoted command in a message. @returns the command's output */
 export async function follow(message: string, ...more: readonly string[]): Promise<string> {
   const [, command = ""] = /"kontiki ([^"]+)"/.exec(message) ?? [];
   expect(command).toContain("--bootstrap");

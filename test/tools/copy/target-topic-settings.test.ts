@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { TOPIC_SETTINGS } from "../../../src/controller/metadata/topic-settings.js";
 import { settingsFor } from "../../../src/tools/copy/target-topic-settings.js";
 
-test("a demand for schemas is left out with a subject strategy that the target does not follow", () => {
+test("schema validation is omitted if the target does not support the subject name strategy", () => {
   const source = [
     { name: "confluent.key.schema.validation", value: "true", isOwn: true },
     { name: "confluent.value.schema.validation", value: "true", isOwn: true },

@@ -1,4 +1,4 @@
-/** What a target asks of a copier, and what it does with copied logs afterwards. */
+/** What a target cluster requires of a copier, and how it treats copied logs afterwards. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,7 +35,7 @@ async function logIn(kafka: TestCluster, user: string, password: string): Promis
   return KafkaClient.connect(reach, addresses(bootstrap), 10_000);
 }
 
-test("each side has its own login, and the right to write is not enough", async () => {
+test("each cluster has its own credentials, and write permission is not enough", async () => {
   const from = await cluster({ users: { reader: "old" } });
   const settings = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -61,7 +61,7 @@ test("each side has its own login, and the right to write is not enough", async 
   expect(await valuesOf(to)).toEqual(["a"]);
 });
 
-test("a cluster at feature level 1 refuses", async () => {
+test("a cluster at feature level 1 rejects a copy", async () => {
   const services = { coordination: { image: { featureLevel: 1 } } } as unknown as BrokerServices;
   const body = AppendCopiedRequest.toBytes({}, 0);
   const answer = await HANDLERS.get(AppendCopiedRequest.key)?.handle(services, body, requestContext({}));
@@ -95,7 +95,7 @@ test("the target compacts a copied log and lets it expire, and the copy continue
   expect((await copied({ source, target }, { skipMissing: true })).exitCode).toBe(0);
 });
 
-test("one request begins only so many segments, and the client sends the rest", async () => {
+test("one request starts a limited number of segments, and the client resends the rest", async () => {
   const kafka = await cluster({ topics: { orders: { config: { "segment.ms": 1_000 } } } });
   const batches = Array.from({ length: 80 }, (_, offset) => {
     const batch = buildBatch([{ key: null, value: null, timestamp: Date.now() + offset * 2_000 }]);

@@ -5,7 +5,7 @@ const ALL = ["__consumer_offsets", "_confluent-x", "a.b", "axb", "orders", "orde
 const chosen = (topics: string[] | null, exclude: string[] = []) =>
   ALL.filter((name) => new TopicSelection(topics, exclude).includes(name));
 
-test("a word that can be a name is that name, and any other must match a whole name", () => {
+test("a valid topic name is taken literally, and any other word is a pattern for whole names", () => {
   expect(chosen(["a.b"])).toEqual(["a.b"]);
   expect(chosen(["(a.b)"])).toEqual(["a.b", "axb"]);
   expect(chosen(["orders.*"], [".*-test"])).toEqual(["orders", "orders-eu"]);
@@ -14,7 +14,7 @@ test("a word that can be a name is that name, and any other must match a whole n
   expect(topicWords("a, v\\d{1,3},b{2,},")).toEqual(["a", "v\\d{1,3}", "b{2,}"]);
 });
 
-test("patterns that miss are named, and so is the shell's star", () => {
+test("patterns that match nothing are reported, and so is a shell-style wildcard", () => {
   expect(new TopicSelection(["x.*", "ord*", "__.*", "a.*"]).unmatched(ALL)).toEqual([
     "--topic 'x.*' matches no topic that this user is authorized to describe",
     "--topic 'ord*' matches no topic that this user is authorized to describe; a pattern is a regular expression: write 'ord.*'",

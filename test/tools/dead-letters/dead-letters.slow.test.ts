@@ -1,4 +1,4 @@
-/** `kontiki dead-letters`, with letters that the brokers of a simulated cluster have written. */
+/** `kontiki dead-letters`, with dead letters that the brokers of a simulated cluster have written. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { GroupLock } from "../../../src/client/admin/group-lock.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -24,7 +24,7 @@ const bytes = (text: string) => Buffer.from(text);
 const valuesIn = async (topic: string, partition = 0) =>
   (await cluster.records(topic, partition)).map(({ value }) => textOf(value));
 
-/** Letters of a, b and c in partition 0, and of d in partition 1. */
+/** Creates dead letters for a, b and c in partition 0, and for d in partition 1. */
 async function begin({ copies = false, settings = {} } = {}) {
   cluster = await ShareSim.with(settings);
   await cluster.createTopic("mails", [1, 2]);
@@ -87,9 +87,9 @@ const bothPartitions = async () => [...(await valuesIn("mails")), ...(await valu
 const outcomeOf = (run: Promise<unknown>) => run.then(() => "done", String);
 
 describe("kontiki dead-letters", () => {
-  test("lists letters, and puts each record back once, with its headers", async () => {
+  test("lists dead letters, and redrives each record once, with its headers", async () => {
     await begin();
-    await forge("mails", "1"); // a second letter, as after a failover
+    await forge("mails", "1"); // a duplicate dead letter, as after a failover
     await forge("mails", "2", "others");
     await forge("mails", "many");
     expect((await list()).text).toMatch(
@@ -145,7 +145,7 @@ describe("kontiki dead-letters", () => {
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
-  test("stops if another run has moved on meanwhile", async () => {
+  test("stops if another run has made progress meanwhile", async () => {
     await begin();
     await cluster.configure("topic", "mails", { "cleanup.policy": "compact,delete" });
     const yes = () => Promise.resolve(true);
@@ -169,7 +169,7 @@ describe("kontiki dead-letters", () => {
   });
 
   test.each([{}, { "group.min.session.timeout.ms": "30000" }])(
-    "rejects a second run while the first has saved its ends but not appended (%o)",
+    "rejects a second run while the first has saved its end offsets but not appended (%o)",
     async (settings) => {
       await begin({ settings });
       let second = "";
@@ -197,7 +197,7 @@ describe("kontiki dead-letters", () => {
     expect(tookMs).toBeLessThan(15_000);
   });
 
-  test("a run whose lock lapses between two batches sends no more", async () => {
+  test("a run whose lock expires between two batches sends no more", async () => {
     await begin();
     await putBack();
     for (const letter of "ef") await cluster.produce("mails", 0, [letter.repeat(400_000)]);
@@ -212,7 +212,7 @@ describe("kontiki dead-letters", () => {
     expect((await putBack()).data).toMatchObject({ putBack: 1, repeated: 1 });
   });
 
-  test("a run outlasts a failover of the progress group's coordinator", async () => {
+  test("a run survives a failover of the progress group's coordinator", async () => {
     await begin();
     const id = cluster.leaderOf("__consumer_offsets", 0) ?? -1;
     beforeAppends(() => Promise.resolve(cluster.down(id)));
@@ -221,7 +221,7 @@ describe("kontiki dead-letters", () => {
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
-  test("asks before it repeats dead letters whose progress may have expired", async () => {
+  test("requires confirmation before it repeats dead letters whose progress may have expired", async () => {
     await begin({ settings: { "offsets.retention.minutes": "2", "offsets.retention.check.interval.ms": "1000" } });
     await putBack();
     await cluster.sim.sleep(130_000);
@@ -230,7 +230,7 @@ describe("kontiki dead-letters", () => {
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
-  test("asks before other groups get the records too; --to spares them", async () => {
+  test("requires confirmation if other groups would get the records too; --to avoids that", async () => {
     await begin();
     await cluster.work("auditors", "mails", 0, ACCEPT);
     await expect(putBack()).rejects.toThrow("nothing was republished");
@@ -245,7 +245,7 @@ describe("kontiki dead-letters", () => {
     ]);
   });
 
-  test("does not follow a letter into a topic that the group does not read", async () => {
+  test("does not redrive a dead letter into a topic that the group does not read", async () => {
     await begin();
     await cluster.createTopic("payments", [1]);
     await cluster.produce("payments", 0, ["pay"]);
@@ -259,12 +259,15 @@ describe("kontiki dead-letters", () => {
   test.each([
     [true, { data: { putBack: 4, fromCopy: 2, gone: 0 }, exitCode: 0 }, ["c", "a", "b", "c"]],
     [false, { data: { putBack: 2, gone: 2, goneRecords: [{ offset: 0 }, { offset: 1 }] }, exitCode: 1 }, ["c", "c"]],
-  ])("takes what the source has deleted from the letter's copy (%s), or reports it", async (copies, result, values) => {
-    await begin({ copies });
-    await deleteRecords(2n);
-    expect(await putBack()).toMatchObject(result);
-    expect(await valuesIn("mails")).toEqual(values);
-  });
+  ])(
+    "uses the dead letter's copy of a record deleted from the source (%s), or reports the loss",
+    async (copies, result, values) => {
+      await begin({ copies });
+      await deleteRecords(2n);
+      expect(await putBack()).toMatchObject(result);
+      expect(await valuesIn("mails")).toEqual(values);
+    },
+  );
 });
 
 /**
@@ -505,7 +508,7 @@ describe("a redrive whose target topic changes", () => {
     expect([await valuesIn("retry"), await valuesIn("retry", 1)]).toEqual([["a", "b", "c", "d"], ["e"]]);
   });
 
-  test("asks before it resumes with another --to", async () => {
+  test("requires confirmation before it resumes with a different --to", async () => {
     await beginWithRetry();
     const deliver = await interrupt(RETRY);
     await expect(putBack()).rejects.toThrow("nothing was republished");

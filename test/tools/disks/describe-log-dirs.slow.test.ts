@@ -19,7 +19,7 @@ import {
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
 
 const ALL = [0, 1, 2, 3];
-/** Bytes a second: a replica of these tests takes some seconds. */
+/** Bytes per second. At this rate, moving a replica in these tests takes a few seconds. */
 const SLOW = 50;
 
 let stage: DiskCluster;
@@ -79,7 +79,7 @@ test("leaders and followers move while they are written, and no leader or ISR ch
   expect(stage.held(2, "/a")).toEqual([1, 3]);
 });
 
-test("the offsets topic moves under its coordinators", async () => {
+test("the offsets topic can move while its coordinators are running", async () => {
   const find = () =>
     asked((client) => client.ask(FindCoordinatorRequest, FindCoordinatorResponse, { coordinatorKeys: ["g"] }));
   await find();
@@ -89,7 +89,7 @@ test("the offsets topic moves under its coordinators", async () => {
   expect((await find()).coordinators[0]?.errorCode).toBe(0);
 });
 
-test("a move is listed while it lasts, and is cancelled", async () => {
+test("a move is listed while it runs, and can be cancelled", async () => {
   const before = stage.held(2, "/a");
   await move("/b", { brokers: [2], throttle: 1, wait: false });
   const { text } = await list();
@@ -135,7 +135,7 @@ test("a move does not report success for a topic that is deleted meanwhile", asy
   expect(await moved).toContain("another command has deleted the topic");
 });
 
-test("what cannot be done is refused with the reason, before any broker begins", async () => {
+test("an impossible move is rejected with the reason, before any broker starts", async () => {
   await expect(move("/c")).rejects.toThrow("has no directory /c in log.dirs; it has /a, /b");
   await expect(move("/b", { partitions: [4] })).rejects.toThrow("t has no partition 4");
   await expect(move("/b", { brokers: [7] })).rejects.toThrow(
@@ -150,7 +150,7 @@ test("what cannot be done is refused with the reason, before any broker begins",
   expect(await alter(3, "/a", "t", stage.withCondition(3, "offline")[0] ?? 0)).toBe("KAFKA_STORAGE_ERROR");
 });
 
-test("a move that fails says why", async () => {
+test("a failed move reports the cause", async () => {
   stage.volume(2, "/b").leaveFree(80 << 20);
   await expect(move("/b", { brokers: [2] })).rejects.toThrow(
     /broker 2 has not moved t-\d: not enough disk space in \/b/,
@@ -160,13 +160,13 @@ test("a move that fails says why", async () => {
   );
 });
 
-test("a folder that is asked for before the replica exists is where it is created", async () => {
+test("a replica is created in the log directory that was requested before it existed", async () => {
   for (const partition of ALL) expect(await alter(2, "/b", "later", partition)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   await stage.create("later", ALL.length, 3);
   expect(stage.held(2, "/b", "later")).toEqual(ALL);
 });
 
-test("a failed disk is listed, and an empty one in its place is filled", async () => {
+test("a failed disk is listed, and its empty replacement is filled", async () => {
   const lost = stage.held(2, "/b");
   await expect(replace(2, "/b")).rejects.toThrow("has not failed");
   await expect(replace(7, "/b")).rejects.toThrow("broker 7 is down, does not respond or does not exist");
@@ -213,7 +213,7 @@ test("a replacement does not count the replicas of a topic that is deleted meanw
   expect(text).toContain("0 replicas are in sync again");
 });
 
-test("replacing a disk that had the last copy is refused, and names the partition", async () => {
+test("replacing a disk that had a partition's last copy is rejected, and the error names the partition", async () => {
   await stage.create("only", 3, 1);
   await move("/b", {}, "only");
   const [partition] = stage.held(2, "/b", "only");

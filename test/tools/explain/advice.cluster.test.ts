@@ -1,10 +1,10 @@
-/** The commands that explanations and `kontiki groups` name do what they are named for. */
+/** The commands that `explain` and `kontiki groups` suggest have the promised effect. */
 import { expect, test } from "vitest";
 import { explanationText } from "../../../src/tools/explain/format-diagnosis.js";
 import { commandIn } from "../../cli/follow-advice.js";
 import { expectCauses, Stage } from "./stage.js";
 
-test("a group that retention has overtaken is moved to what is left, and its topic keeps records longer", async () => {
+test("a group overtaken by retention is reset to the remaining records, and the retention is raised", async () => {
   const stage = await Stage.with(
     { orders: [[1, 2]] },
     { "retention.ms": "5000" },
@@ -18,13 +18,13 @@ test("a group that retention has overtaken is moved to what is left, and its top
   const described = await stage.follow("kontiki groups describe billing");
   const dry = await stage.follow(`${commandIn(described.text, "groups reset")} --dry-run`);
   expect(dry.text).toMatch(/ 40 +100\b/);
-  await stage.follow(`${commandIn(why, "groups reset")} --yes --json`); // the answer to its question
+  await stage.follow(`${commandIn(why, "groups reset")} --yes --json`); // --yes answers the confirmation prompt
   await stage.write("orders", 1);
   await stage.sim.sleep(10_000);
   expectCauses(await stage.group(), "no-members");
 });
 
-test("a group that nobody uses is shown before it is deleted, and wrong names lead to the lists", async () => {
+test("an unused group is shown before it is deleted, and unknown names lead to the list commands", async () => {
   const stage = await Stage.with({ orders: [[1]] });
   await stage.write("orders", 10);
   const absent = await stage.group().then(String, String);
@@ -42,7 +42,7 @@ test("a group that nobody uses is shown before it is deleted, and wrong names le
   expect((await stage.follow(commandIn(unused, "groups delete"))).text).toContain("1 group would be deleted");
 });
 
-test("the last resort for a partition whose only broker is lost brings it a leader", async () => {
+test("the last-resort command gives a leader to a partition whose only broker is lost", async () => {
   const stage = await Stage.with({ alone: [[3]] });
   await stage.write("alone", 10);
   stage.down(3);

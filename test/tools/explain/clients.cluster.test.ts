@@ -1,4 +1,4 @@
-/** `explain` over real sockets: share groups, users with few rights, and the console's routes. */
+/** `explain` over real sockets: share groups, users with few permissions, and the console's routes. */
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/acl-options.js";
@@ -19,7 +19,7 @@ import { jobs, numbers, QUICK } from "../../client/queue/stage.js";
 import { cluster } from "../../testing/kit/stage.js";
 import { expectCauses } from "./stage.js";
 
-test("a partition is named as people write it", () => {
+test("partition names are parsed in the forms that people write", () => {
   for (const [first, second] of [["my-orders", "3"], ["my-orders-3"], ["my-orders:3"]] as const)
     expect(partitionIn(first, second)).toEqual({ topic: "my-orders", partition: 3 });
   expect(partitionIn("orders-2", "3")).toEqual({ topic: "orders-2", partition: 3 });
@@ -27,7 +27,7 @@ test("a partition is named as people write it", () => {
     expect(() => partitionIn(first, second)).toThrow("specify a topic and a partition number");
 });
 
-test("share groups: a record that is held for long, one that keeps failing, and dead letters that cannot be written", async () => {
+test("share groups: a long-held record, a record that keeps failing, and unwritable dead letters", async () => {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const settings = { "errors.deadletterqueue.topic.name": "dlq.missing" };
   const { group, take } = await jobs(kafka, numbers(1), { settings });
@@ -49,7 +49,7 @@ test("share groups: a record that is held for long, one that keeps failing, and 
   await loop.return?.();
 });
 
-test("a user with one topic learns its cause without a denied request, and never the name of another topic", async () => {
+test("a user limited to one topic gets its cause with no denied request and no other topic's name", async () => {
   const denials: string[] = [];
   const kafka = await cluster({
     nodes: 3,
@@ -100,7 +100,7 @@ test("a user with one topic learns its cause without a denied request, and never
   await expect(rebalancesAt(await connect("alice"), "other")).rejects.toThrow("GROUP_AUTHORIZATION_FAILED");
 });
 
-test("the console has the same, and says 404 for what does not exist", async () => {
+test("the console gives the same explanations, and returns 404 for unknown resources", async () => {
   const site = await startConsole((await cluster()).bootstrap);
   onTestFinished(() => site.close());
   const get = async (path: string) => {

@@ -1,4 +1,4 @@
-/** Faults of nodes, disks and links in a running cluster: `explain` names each, and no other. */
+/** Faults of nodes, disks and links in a running cluster: `explain` reports each fault, and no other cause. */
 import { expect, test } from "vitest";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
@@ -10,13 +10,13 @@ import {
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { expectCauses, Stage } from "./stage.js";
 
-/** Broker 3 is the only replica of one, leads one, and follows in one. */
+/** Broker 3 is the only replica of `alone`, the leader of `led`, and a follower of `orders`. */
 const TOPICS = { alone: [[3]], led: [[3, 1, 2]], orders: [[1, 2, 3]] };
 
 const happened = ({ timeline }: Awaited<ReturnType<Stage["group"]>>) => timeline.map(({ event }) => event);
 const texts = ({ timeline }: Awaited<ReturnType<Stage["group"]>>) => timeline.map(({ text }) => text);
 
-test("killed: a partition without leader, one that lacks a replica, and a group that reads the first", async () => {
+test("a killed broker explains a leaderless partition, a missing replica, and a blocked group", async () => {
   const stage = await Stage.with(TOPICS);
   await stage.write("alone", 10);
   await stage.commit("alone", 5);
@@ -51,50 +51,54 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   expect(healed.evidence.at(-1)).toMatch(/^last change, [\d.]+ m?s ago: node 3 /);
 });
 
-test.each([1, 3])("stopped on request is not killed: node %i", async (id) => {
+test.each([1, 3])("a clean shutdown is distinguished from a kill: node %i", async (id) => {
   const stage = await Stage.with({ orders: [[1, 2, 3]] });
   const controller = await stage.ask(async (client) => (await client.reportedState())?.controllerId);
   stage.cluster.node(id).stop();
   await stage.until("it has stopped", () => !stage.cluster.node(id).isUp);
   await stage.sim.sleep(5_000);
   const { cause } = await stage.partition("orders");
-  // The active controller takes with it why it has fenced its own broker.
+  // If the active controller stops, the reason why it fenced its own broker is lost with it.
   expect(id === controller ? ["broker-stopped", "broker-down"] : ["broker-stopped"]).toContain(cause);
 });
 
-test.each([1, 2, 3])("frozen, killed and cut off, whichever node leads the quorum: node %i", async (id) => {
-  const others = [1, 2, 3].filter((one) => one !== id);
-  const stage = await Stage.with({ alone: [[id]], led: [[id, ...others]], orders: [[...others, id]] });
-  const each = async (cause: "broker-frozen" | "broker-cut-off" | "broker-killed") => {
-    // The faulty node is the first of the bootstrap servers.
-    for (const topic of ["alone", "led", "orders"]) expectCauses(await stage.partition(topic, [id, ...others]), cause);
-  };
-  const heal = async () => {
-    await stage.until("it is in sync", () => stage.image.topic("orders")?.partition(0)?.isr.length === 3);
+test.each([1, 2, 3])(
+  "frozen, killed and isolated nodes are explained, whichever node leads the quorum: node %i",
+  async (id) => {
+    const others = [1, 2, 3].filter((one) => one !== id);
+    const stage = await Stage.with({ alone: [[id]], led: [[id, ...others]], orders: [[...others, id]] });
+    const each = async (cause: "broker-frozen" | "broker-cut-off" | "broker-killed") => {
+      // The faulty node is the first of the bootstrap servers.
+      for (const topic of ["alone", "led", "orders"])
+        expectCauses(await stage.partition(topic, [id, ...others]), cause);
+    };
+    const heal = async () => {
+      await stage.until("it is in sync", () => stage.image.topic("orders")?.partition(0)?.isr.length === 3);
+      await stage.sim.sleep(5_000);
+      expectCauses(await stage.partition("led"), "healthy");
+    };
+    stage.machine(id).freeze();
+    await stage.sim.sleep(1_000);
+    await each("broker-frozen");
+    stage.machine(id).resume();
+    await heal();
+
+    const links = others.map((one) => `n${one}`);
+    stage.machine(id).links(links, { state: "black-hole" });
+    await stage.sim.sleep(12_000);
+    await each("broker-cut-off");
+    stage.machine(id).links(links, { state: "up" });
+    await heal();
+
+    stage.down(id);
     await stage.sim.sleep(5_000);
-    expectCauses(await stage.partition("led"), "healthy");
-  };
-  stage.machine(id).freeze();
-  await stage.sim.sleep(1_000);
-  await each("broker-frozen");
-  stage.machine(id).resume();
-  await heal();
-
-  const links = others.map((one) => `n${one}`);
-  stage.machine(id).links(links, { state: "black-hole" });
-  await stage.sim.sleep(12_000);
-  await each("broker-cut-off");
-  stage.machine(id).links(links, { state: "up" });
-  await heal();
-
-  stage.down(id);
-  await stage.sim.sleep(5_000);
-  await each("broker-killed");
-});
+    await each("broker-killed");
+  },
+);
 
 test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no ensemble", async () => {
   const stage = await Stage.with({ orders: [[1, 2]], alone: [[3]] }, {}, { "kontiki.coordination": "zookeeper" });
-  // Node 3 becomes the controller: a successor would not know why a broker is gone.
+  // Makes node 3 the controller, because a successor would not know why a broker is gone.
   for (const id of [1, 2]) stage.down(id);
   await stage.sim.sleep(6_000);
   for (const id of [1, 2]) stage.cluster.node(id).start();
@@ -135,7 +139,7 @@ test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no 
   expect(lost.remedies[0]?.text).toContain("ZooKeeper");
 });
 
-test("a broker that only this machine cannot reach is not called down", async () => {
+test("a broker that only this machine cannot reach is not reported as down", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).links(["client"], { state: "black-hole" });
   const found = await stage.partition("led");
@@ -143,7 +147,7 @@ test("a broker that only this machine cannot reach is not called down", async ()
   expect((await stage.follow(found.remedies[0]?.command)).text).toMatch(/broker 3\b/);
 });
 
-test("a follower that is cut off from its leader alone, is elected all the same, and is moved", async () => {
+test("a follower that is isolated only from its leader is explained, also when elected or moved", async () => {
   const unclean = { "unclean.leader.election.enable": "true", "min.insync.replicas": "1" };
   const stage = await Stage.with({ orders: [[2, 3]] }, unclean, { "replica.lag.time.max.ms": "5000" });
   stage.machine(3).links(["n2"], { state: "black-hole" });
@@ -180,7 +184,7 @@ test("a group whose coordinator had the only copy of its offsets", async () => {
   expect(found.summary).toMatch(/^billing has no reachable coordinator: __consumer_offsets-0 has no leader/);
 });
 
-test("a disk that has failed, of two", async () => {
+test("one of two disks has failed", async () => {
   const stage = await Stage.with(
     { orders: [[1, 2, 3]] },
     {},
@@ -248,7 +252,7 @@ test("slow disk: one that takes seconds, and one that hangs", async () => {
   expectCauses(await stage.partition("orders"), "healthy");
 });
 
-test("too few replicas, and the command that it names mends it", async () => {
+test("too few replicas are reported, and the suggested command fixes that", async () => {
   const stage = await Stage.with(TOPICS, { "min.insync.replicas": "3" });
   stage.down(3);
   await stage.sim.sleep(5_000);
@@ -260,7 +264,7 @@ test("too few replicas, and the command that it names mends it", async () => {
   expect(await stage.write("orders", 1)).toBe("NONE");
 });
 
-test("damaged record: of the partition, and in the way of a group, but not behind it", async () => {
+test("a corrupt record is reported for its partition, and for a group only until the group is past it", async () => {
   const stage = await Stage.with(TOPICS);
   for (let i = 0; i < 3; i++) await stage.write("alone", 10);
   stage.cluster.node(3).stop();
@@ -297,7 +301,7 @@ test.each(["killed", "frozen"])("no quorum, with two nodes %s", async (how) => {
   expect((await stage.group()).cause).toBe("no-quorum");
 });
 
-test("names that do not exist are answered with those that do", async () => {
+test("the error for an unknown name suggests existing names", async () => {
   const stage = await Stage.with(TOPICS);
   await stage.commit("orders", 0);
   const partition = (topic: string, index: number) =>

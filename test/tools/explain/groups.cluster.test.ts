@@ -55,7 +55,7 @@ test("producers that are faster than all members, and catching up when they paus
   await stage.until("there are more partitions", () => stage.image.topic("orders")?.partitionCount === 4);
 });
 
-test("producers that write old timestamps are seen all the same", async () => {
+test("producers that write old timestamps are still detected", async () => {
   const stage = await Stage.with(TWO);
   await stage.members("orders", { a: 10 });
   const [, found] = await Promise.all([
@@ -65,7 +65,7 @@ test("producers that write old timestamps are seen all the same", async () => {
   expectCauses(found, "producers-faster");
 });
 
-test("a member is not called slow for a partition that gets most records", async () => {
+test("a member is not reported as slow because its partition gets most records", async () => {
   const stage = await Stage.with(TWO);
   await stage.members("orders", { a: 20, b: 20 });
   await stage.produce("orders", [5, 200], 12);
@@ -108,7 +108,7 @@ test("a rebalance waits for the member that does not poll; its name cannot move 
   expect(found.timeline.at(-1)?.text).toMatch(/^rebalance: c \S+ joined \(still in progress/);
 });
 
-test("a group that keeps rebalancing, since a member is removed again and again", async () => {
+test("a group that keeps rebalancing because a member is repeatedly removed", async () => {
   const stage = await Stage.with(TWO);
   await stage.members("orders", { a: 10 });
   for (let round = 0; round < 5; round++) {
@@ -121,7 +121,7 @@ test("a group that keeps rebalancing, since a member is removed again and again"
   expect(found.summary).toMatch(/ 5 times for the same reason: b \S+ left: poll timeout$/);
 });
 
-test("open transaction: whose, and since when; its marker is no lag", async () => {
+test("an open transaction is reported with its owner and age, and its marker is not lag", async () => {
   const stage = await Stage.with(TWO);
   const [member] = await stage.members("orders", { a: 100 });
   await stage.write("orders", 10);
@@ -193,7 +193,7 @@ test("retention that overtook a group, and how many records it has lost", async 
   await stage.commit("orders", 40);
   const unjoined = await stage.group();
   expectCauses(unjoined, "no-members");
-  expect(explanationText(unjoined)).not.toContain("groups delete"); // somebody commits
+  expect(explanationText(unjoined)).not.toContain("groups delete"); // a client still commits to this group
   await stage.sim.sleep(10_000);
   const found = await stage.group();
   expectCauses(found, "retention-overtook");

@@ -1,4 +1,4 @@
-/** States that last too briefly in a small cluster to be asked about. */
+/** States that are too short-lived to be observed in a small cluster. */
 import { expect, test } from "vitest";
 import { NOTHING_REPORTED } from "../../../src/tools/cluster/replication-status.js";
 import { diagnosePartition } from "../../../src/tools/explain/diagnose-partition.js";
@@ -40,7 +40,7 @@ const LAGGED = {
   unlisted: 0,
 } as const;
 
-test("a replica that catches up is behind, whatever has put it there", () => {
+test("a replica that is catching up is reported as behind, whatever the original cause", () => {
   const link = { leader: 1, node: 2, by: 2 };
   const cut = [LAGGED, { ...link, kind: "leader-unreachable", fault: "timeout", atMs: 41_000 }] as const;
   expect(causeOf(cut)).toBe("broker-cut-off");
@@ -48,12 +48,12 @@ test("a replica that catches up is behind, whatever has put it there", () => {
   expect(causeOf([{ ...LAGGED, diskMs: 31_000 }])).toBe("replica-behind");
 });
 
-test("brokers that run, and have not elected or begun to serve yet", () => {
+test("brokers that are running, but have not elected a leader or started serving yet", () => {
   expect(causeOf([], { leader: -1, offsets: null })).toBe("no-leader");
   expect(causeOf([], { isr: [1, 2], offsets: null })).toBe("no-leader");
 });
 
-test("the only replica is down: starting it comes first, and the last resort is no command to copy", () => {
+test("if the only replica is down, starting it is advised first, and the last resort is not copyable", () => {
   const brokers = new Map([[2, { ...broker(2), isFenced: true, reach: "refused" } as const]]);
   const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], revive: "kontiki revive" };
   const place = { topic: "t", partition: 3, leader: -1, isr: [], replicas: [2], elr: [2], adding: [], minIsr: 1 };
@@ -69,7 +69,7 @@ test("the only replica is down: starting it comes first, and the last resort is 
 test.each([
   ["failed", "failed-disk", '"kontiki disks replace 2 /data --bootstrap far:9092"'],
   ["none", "no-room", '"kontiki topics list --size --bootstrap far:9092"'],
-] as const)("advice for a disk in state %s is aimed at the cluster that was asked", (state, trouble, command) => {
+] as const)("advice for a disk in state %s targets the cluster that was queried", (state, trouble, command) => {
   const sizes = { freeBytes: 0, totalBytes: 100, reserveBytes: 5, logBytes: 100, topics: [{ name: "t", bytes: 100 }] };
   const disk = { broker: 2, folder: "/data", state, failure: null, deletedEarly: [], ...sizes };
   const brokers = new Map([1, 2].map((id) => [id, { ...broker(id), disks: id === 2 ? [disk] : [] }]));

@@ -1,4 +1,6 @@
-/** Three nodes in simulated time, with clients that write and read at a given pace, and somebody who asks why. */
+/**
+ * Three nodes in simulated time, with clients that produce and consume at a given rate, and helpers that run `explain`.
+ */
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
 import { nullOnError } from "../../../src/client/cluster/errors.js";
@@ -28,9 +30,9 @@ import type { Cause, Explanation } from "../../../src/protocol/reports/diagnosis
 import { LiveCluster } from "../../node/live-cluster.js";
 import { subscription } from "../../broker/groups/sim.js";
 
-/** In simulated time, whatever is broken. */
+/** The limit for a response in simulated time, whatever the fault. */
 const ANSWER_MAX_MS = 6_000;
-/** The last versions that name topics. */
+/** The last API versions that use topic names. */
 const [PRODUCE_VERSION, COMMIT_VERSION] = [12, 9];
 
 export const GROUP = "billing";
@@ -89,7 +91,7 @@ export class Stage extends LiveCluster {
     const failed = (error: unknown): CommandResult => ({ text: String(error), data: null, exitCode: 1 });
     const loading = <T>(work: Promise<T>) => (this.sim.holdUntil(vi.dynamicImportSettled()), work);
     const spies = [
-      // Simulated time would run on during its real I/O.
+      // Mocked, because simulated time would keep running during its real I/O.
       vi.spyOn(devCluster, "reviveAdvice").mockResolvedValue(null),
       vi
         .spyOn(running, "withCluster")
@@ -118,7 +120,7 @@ export class Stage extends LiveCluster {
     return explanation;
   }
 
-  /** One batch. @returns the error */
+  /** Writes one batch. @returns the error */
   write(
     topic: string,
     count: number,
@@ -144,7 +146,7 @@ export class Stage extends LiveCluster {
     });
   }
 
-  /** So many records a second to each partition. */
+  /** Produces to each partition at its rate, in records per second. */
   async produce(topic: string, rates: readonly number[], seconds: number, ageMs = 0): Promise<void> {
     for (let i = 0; i < seconds; i++)
       await Promise.all([
@@ -153,11 +155,11 @@ export class Stage extends LiveCluster {
       ]);
   }
 
-  /** As a client that is no member. */
+  /** Commits as a client that is not a group member. */
   async commit(topic: string, offset: number): Promise<void> {
     const error = await this.ask((client) =>
       withCoordinator(client, GROUP, async (at) => {
-        await rebalancesAt(at, GROUP); // waits until it has loaded
+        await rebalancesAt(at, GROUP); // waits until the coordinator has loaded
         return commit(at, { memberId: "", generation: -1 }, topic, new Map([[0, offset]]));
       }),
     );
@@ -191,11 +193,11 @@ async function commit(
   return errorName(topics[0]?.partitions[0]?.errorCode ?? 0);
 }
 
-/** Once a second it sends a heartbeat, and commits what it has read, up to the last stable offset. */
+/** A group member that sends a heartbeat once a second, and commits what it has read, up to the last stable offset. */
 export class Member {
   memberId = "";
   generation = 0;
-  /** blocked: its heartbeats go on, but it does not poll. dead: nothing does. */
+  /** blocked: the member sends heartbeats, but does not poll. dead: it does neither. */
   state: "working" | "blocked" | "dead" = "working";
   positions = new Map<number, number>();
 
@@ -240,7 +242,7 @@ export class Member {
     await commit(at, this, this.topic, this.positions);
   }
 
-  /** The leader deals the partitions out in the order of the members' names. */
+  /** The group leader assigns the partitions in the order of the members' names. */
   async #join(at: Pick<KafkaClient, "ask">): Promise<void> {
     const { topic } = this;
     const joined = await at.ask(JoinGroupRequest, JoinGroupResponse, {
@@ -270,7 +272,7 @@ export class Member {
   }
 }
 
-/** Exactly these causes, in this order: so no other is named either. */
+/** Expects exactly these causes, in this order. */
 export function expectCauses(explanation: Explanation, ...causes: readonly Cause[]): void {
   expect(
     [explanation, ...explanation.also].map(({ cause }) => cause),

@@ -11,7 +11,7 @@ async function fetchV3(stage: Stage, clientId: string): Promise<void> {
   connection.destroy();
 }
 
-test("a client with an unsupported API version is named once in the log, and by explain until it progresses", async () => {
+test("an unsupported client API version is logged once, and shown by explain until the client progresses", async () => {
   const stage = await Stage.with({ orders: [[1]] });
   const { logger, events } = stage.cluster.node(1).current!.broker!.services.world;
   const warn = vi.spyOn(logger, "warn");

@@ -19,7 +19,7 @@ afterEach(async () => {
 const FIRST = 2_000_000_000;
 const OFFSETS = "__consumer_offsets";
 
-/** @returns what was shown before the question, and the result */
+/** @returns what was shown before the confirmation prompt, and the result */
 async function givenUp(topic = "t", options: Partial<GiveUpOptions> = {}): Promise<string> {
   let shown = "";
   const ask = (text: string) => Promise.resolve((shown = text) !== "");
@@ -64,7 +64,7 @@ test("the plan does not claim that no group has offsets while their coordinator 
 });
 
 test.each(["raft", "zookeeper"] as const)(
-  "%s: without any copy a new log begins, where consumers go on",
+  "%s: without any copy a new log begins, and consumers continue in it",
   async (coordination) => {
     stage = await DamagedCluster.make(3, {}, coordination);
     const [only = 0] = await stage.create(1);
@@ -93,7 +93,7 @@ test.each(["raft", "zookeeper"] as const)(
     for (const from of ["beginning", 2, 3] as const) expect(await stage.read(from)).toEqual(written);
     expect((await stage.run((client) => describeTopic(client, "t"))).text).not.toContain("first.new");
 
-    await stage.startNode(only); // with its disk, after all
+    await stage.startNode(only); // the node unexpectedly returns with its disk
     await stage.until("its log is set aside", () => stage.files(only, /-stray\/0+\.log$/).length === 1);
     await stage.stop();
     await stage.start();
@@ -124,7 +124,7 @@ test("the longest stale replica leads, and the other one follows it", async () =
   for (const id of stage.partition().replicas) expect(stage.bytesOf(id)).toEqual(stage.bytesOf(longer));
 });
 
-test("a partition that changes while the question is open is not given up", async () => {
+test("a partition that changes during the confirmation is not given up", async () => {
   stage = await DamagedCluster.make(3);
   const [only = 0] = await stage.create(1);
   await stage.write("a");
@@ -134,7 +134,7 @@ test("a partition that changes while the question is open is not given up", asyn
   expect(await stage.read()).toEqual(["0:a"]);
 });
 
-test("a later partition with more damage than was confirmed is kept, and the earlier one is reported", async () => {
+test("a later partition with more loss than was confirmed is kept, and the earlier one is reported", async () => {
   stage = await DamagedCluster.make(1, { "offsets.topic.replication.factor": "1" });
   await stage.create(1);
   await stage.write("a", "b", "c", "d", "e");
@@ -194,7 +194,7 @@ test("all partitions of a failed disk are given up by one command, on the only b
   await stage.until("all have a leader", () => all().every(({ leader }) => leader !== null));
 });
 
-test("of a damaged only copy only the damaged batch is lost, and one with a wrong offset is restored", async () => {
+test("a corrupt sole replica loses only the corrupt batch, and a batch with a wrong offset is repaired", async () => {
   stage = await DamagedCluster.make(1);
   await stage.create(1);
   await stage.write("a", "b", "c", "d", "e");
@@ -216,7 +216,7 @@ test("of a damaged only copy only the damaged batch is lost, and one with a wron
   await expect(givenUp()).rejects.toThrow("has not detected any corrupt records");
 });
 
-test("a coordinator loads what is left of its damaged partition", async () => {
+test("a coordinator loads what is left of its corrupt partition", async () => {
   stage = await DamagedCluster.make(1, { "offsets.topic.replication.factor": "1" });
   await stage.create(1);
   for (const [i, group] of ["one", "two", "three"].entries()) await commit(group, 10 + i);
@@ -228,7 +228,7 @@ test("a coordinator loads what is left of its damaged partition", async () => {
   expect([await committed("one"), await committed("two"), await committed("three")]).toEqual([10, undefined, 12]);
 });
 
-test("groups go on when the partition with their offsets is lost", async () => {
+test("groups continue when the partition with their offsets is lost", async () => {
   stage = await DamagedCluster.make(3, { "offsets.topic.replication.factor": "1" });
   await stage.create(3);
   await commit("shop", 1);

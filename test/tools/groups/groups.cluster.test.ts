@@ -1,4 +1,4 @@
-/** `kontiki groups` while a real client consumes, and after it has gone. */
+/** `kontiki groups` while a real client consumes, and after it has left. */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -24,11 +24,13 @@ async function* input(text: string): AsyncGenerator<Uint8Array, void, void> {
   yield await Promise.resolve(Buffer.from(text));
 }
 
-test("a group's members, what it has committed and how far behind it is", async () => {
+test("describe shows a group's members, committed offsets and lag", async () => {
   expect((await run(listGroups)).text).toBe("no groups");
-  await expect(run((client) => describeGroup(client, "shop"))).rejects.toThrow("group shop does not exist"); // also while the topic of offsets is being made
+  // even while the offsets topic is being created
+  await expect(run((client) => describeGroup(client, "shop"))).rejects.toThrow("group shop does not exist");
   await run((client) => createTopic(client, "sales-eu", { partitions: 2, replicas: 1, configs: [] }));
-  await run((client) => produce(client, "sales-eu", input("1\n2\n3\n"), { keySeparator: null })); // all in the first partition
+  // all records go to the first partition
+  await run((client) => produce(client, "sales-eu", input("1\n2\n3\n"), { keySeparator: null }));
   const consumer = new Kafka({
     brokers: [...cluster.bootstrap],
     clientId: "till",
@@ -100,7 +102,8 @@ test("a group of the consumer protocol is described by its own API", async () =>
     let owned = 0;
     for (let epoch = 0; owned < 2;) {
       const { errorCode, errorMessage, memberEpoch, assignment } = await beat(epoch, epoch === 0 ? joining : {});
-      if (errorName(errorCode).startsWith("COORDINATOR") || errorName(errorCode) === "NOT_COORDINATOR") continue; // its topic is being made
+      // the offsets topic is being created
+      if (errorName(errorCode).startsWith("COORDINATOR") || errorName(errorCode) === "NOT_COORDINATOR") continue;
       expect(errorName(errorCode), errorMessage ?? "").toBe("NONE");
       epoch = memberEpoch;
       owned = assignment?.topicPartitions[0]?.partitions.length ?? owned;

@@ -1,4 +1,7 @@
-/** `kontiki groups reset` and `delete`: changes are shown first, made while the group has no members, and can be undone. */
+/**
+ * `kontiki groups reset` and `delete`: changes are previewed, applied only while the group has no members, and can be
+ * undone.
+ */
 import fc from "fast-check";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -32,7 +35,8 @@ beforeAll(async () => {
   const lines = async function* () {
     yield await Promise.resolve(Buffer.from("1\n2\n3\n"));
   };
-  await run((client) => produce(client, "sales", lines(), { keySeparator: null })); // all in the first partition
+  // all records go to the first partition
+  await run((client) => produce(client, "sales", lines(), { keySeparator: null }));
 });
 afterAll(() => cluster.close());
 const run = <T>(command: (client: KafkaClient) => Promise<T>) => withClient(cluster, command);
@@ -54,7 +58,7 @@ const committed = async (group: string) => {
   return (data as { partitions: readonly { committed: number }[] }).partitions.map((one) => one.committed);
 };
 
-test("a reset is shown, made, and taken back by its own output, as data and as text", async () => {
+test("a reset is previewed, applied, and undone with its own output, as data and as text", async () => {
   const sales = [topicChoice("sales")];
   const first = await reset("shop", { to: 2 }, { topics: sales });
   expect(shown.at(-1)).toMatch(/^TOPIC +PARTITION +BEFORE +AFTER +LAG AFTER\nsales +0 +- +2 +1\nsales +1 +- +0 +0\n/);
@@ -86,7 +90,8 @@ test("a reset is shown, made, and taken back by its own output, as data and as t
   expect(await committed("shop")).toEqual([0, 0]);
 
   await reset("shop", { wanted: readPlan("first", Buffer.from(JSON.stringify(first.data)), "shop", "before") });
-  await expect(run((client) => describeGroup(client, "shop"))).rejects.toThrow("group shop does not exist"); // as it was
+  // the group did not exist before the first reset either
+  await expect(run((client) => describeGroup(client, "shop"))).rejects.toThrow("group shop does not exist");
 });
 
 test("only partitions whose offset changes are counted, and an offset that does not exist is noted", async () => {
@@ -102,7 +107,7 @@ test("only partitions whose offset changes are counted, and an offset that does 
   expect((await reset("counted", { to: "latest" })).text).toContain("already has these offsets; nothing was changed");
 });
 
-/** @returns how it leaves */
+/** @returns a function that makes the member leave */
 async function classicMember(groupId: string): Promise<() => Promise<void>> {
   const consumer = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).consumer({ groupId });
   await consumer.connect();
@@ -129,17 +134,20 @@ async function newMember(groupId: string, memberId = "member-of-a-newer-client")
   return async () => void (await beat(-1));
 }
 
-test.each(["classic", "consumer"])("members keep a %s group where it is", async (protocol) => {
-  const group = `busy-${protocol}`;
-  await reset(group, { to: 1 }, { topics: [topicChoice("sales")] });
-  const leave = protocol === "classic" ? await classicMember(group) : await newMember(group);
-  const why = new RegExp(`^group ${group} has 1 member \\(.*127\\.0\\.0\\.1\\): stop its consumers first`);
-  await expect(reset(group, { to: "beginning" })).rejects.toThrow(why);
-  await expect(run((client) => deleteGroups(client, [group], { dryRun: true }))).rejects.toThrow(why);
-  await leave();
-  await reset(group, { to: "beginning" });
-  expect(await committed(group)).toEqual([0, 0]);
-});
+test.each(["classic", "consumer"])(
+  "the offsets of a %s group cannot be changed while it has members",
+  async (protocol) => {
+    const group = `busy-${protocol}`;
+    await reset(group, { to: 1 }, { topics: [topicChoice("sales")] });
+    const leave = protocol === "classic" ? await classicMember(group) : await newMember(group);
+    const why = new RegExp(`^group ${group} has 1 member \\(.*127\\.0\\.0\\.1\\): stop its consumers first`);
+    await expect(reset(group, { to: "beginning" })).rejects.toThrow(why);
+    await expect(run((client) => deleteGroups(client, [group], { dryRun: true }))).rejects.toThrow(why);
+    await leave();
+    await reset(group, { to: "beginning" });
+    expect(await committed(group)).toEqual([0, 0]);
+  },
+);
 
 test("a dry run for a misspelled group says that it does not exist", async () => {
   const [notes, topics] = [[] as string[], [topicChoice("sales")]];
@@ -185,7 +193,7 @@ test("offsets of a topic that a running group has left are deleted, and the outp
   expect(await committed("moved")).toEqual([0, 0, 1, 0]);
 });
 
-test("a wrong name among several deletes none of them", async () => {
+test("one unknown name among several prevents the deletion of all of them", async () => {
   for (const group of ["one", "two"]) await reset(group, { to: 1 }, { topics: [topicChoice("sales")] });
   const remove = (names: readonly string[], dryRun = false) => run((client) => deleteGroups(client, names, { dryRun }));
   const names = async () =>
@@ -199,7 +207,7 @@ test("a wrong name among several deletes none of them", async () => {
   expect(await names()).toEqual([]);
 });
 
-test("wherever a group is sent, the partition has that offset or ends there", () => {
+test("a reset always yields an offset between the partition's start and end offsets", () => {
   const bounds = fc.tuple(fc.nat(100), fc.nat(100), fc.nat(100)).map(([start, more, since]) => ({
     start,
     end: start + more,
@@ -221,7 +229,7 @@ test("wherever a group is sent, the partition has that offset or ends there", ()
   );
 });
 
-test("what Kafka's tool has exported is read, and what is no plan is refused", () => {
+test("a file exported by Kafka's tool is accepted, and a file that is not a plan is rejected", () => {
   const read = (text: string, side: "before" | "after" = "after") =>
     [...readPlan("f", Buffer.from(text), "g", side)].map(([key, offset]) => `${key}=${offset}`);
   expect(read("sales,0,7\nsales,1,9\n")).toEqual(["sales-0=7", "sales-1=9"]);

@@ -1,4 +1,4 @@
-/** Records that a share group has given up on: counted everywhere, until the advice about them is followed. */
+/** Records that a share group has discarded are counted in all outputs, until the advice about them is followed. */
 import { expect, test } from "vitest";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { dismissGivenUp } from "../../../src/tools/dead-letters/dismiss.js";
@@ -42,7 +42,7 @@ async function withLetters() {
   return kafka;
 }
 
-test("without dead letters they are counted once through failovers and restarts, in every view, until they are dismissed", async () => {
+test("without dead letters, discarded records count once across failovers and restarts until dismissed", async () => {
   const kafka = await cluster({ nodes: 3, topics: {}, settings: QUICK });
   const settings = { "share.delivery.count.limit": "2" };
   const { topic, group, take } = await jobs(kafka, numbers(3), { replicas: 3, settings });
@@ -83,7 +83,7 @@ test("without dead letters they are counted once through failovers and restarts,
   expect(await summaryOf(kafka, group)).toContain("has discarded 1 record, without a dead letter");
 });
 
-test("with dead letters they count until they are put back", async () => {
+test("with dead letters, discarded records count until they are redriven", async () => {
   const kafka = await withLetters();
   const { group, take } = await jobs(kafka, numbers(3), { settings: LETTERS });
   await answer(take({ prefetch: 0 }).loop, 3, (job) => job.reject("no address"));
@@ -131,7 +131,7 @@ test("a redrive names only the topics that got records", async () => {
   }
 });
 
-test("a group that has only settings is described by them", async () => {
+test("a group that has only settings is described with those settings", async () => {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const group = "-new mailers";
   await expect(described(kafka, group)).rejects.toThrow("does not exist;");

@@ -23,7 +23,7 @@ const reset = (kafka: TestCluster, group: string, options: Pick<ResetOptions, "g
     resetGroup(one, group, { topics: [], dryRun: false, ask: () => Promise.resolve(true), note: () => 0, ...options }),
   );
 
-/** Of five records, 0 and 2 are done, and 1 is held in its second delivery. */
+/** Of five records, 0 and 2 are acknowledged, and 1 is acquired for its second delivery. */
 async function atWork() {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const staged = await jobs(kafka, numbers(5));
@@ -37,7 +37,7 @@ async function atWork() {
   return { kafka, stop: () => loop.return?.(), ...staged };
 }
 
-test("describe shows what is held, by whom and how often it failed; reset and delete wait for the members to go", async () => {
+test("describe shows acquired records, holders and failures; reset and delete need an empty group", async () => {
   const { kafka, topic, group, stop, rest } = await atWork();
   expect((await withClient(kafka, listGroups)).data).toMatchObject([{ group, type: "share" }]);
   const { text, data } = await described(kafka, group);
@@ -47,7 +47,7 @@ test("describe shows what is held, by whom and how often it failed; reset and de
   await expect(reset(kafka, group, { goal: { to: "latest" } })).rejects.toThrow("has 1 member");
   await stop();
 
-  await reset(kafka, group, { goal: { to: 1 } }); // where it is: 2 comes again
+  await reset(kafka, group, { goal: { to: 1 } }); // the start offset is already 1, but record 2 is delivered again
   expect(await rest()).toEqual(["1/1", "2/1", "3/1", "4/1"]);
   await reset(kafka, group, { goal: { wanted: new Map([[`${topic}-0`, null]]) } });
   expect((await described(kafka, group)).data).toMatchObject({ partitions: [] });
@@ -64,7 +64,7 @@ test("describe shows what is held, by whom and how often it failed; reset and de
   expect((await described(kafka, group)).data).toMatchObject({ partitions: [] });
 });
 
-test("a backup and a copy keep the start offset, and say what they do not keep", async () => {
+test("a backup and a copy keep the start offset, and report what they omit", async () => {
   const { kafka, topic, group, stop } = await atWork();
   await stop();
   const [store, target, other] = [

@@ -1,6 +1,6 @@
 import { type PerfOptions, TESTS } from "../../../src/tools/perf/options.js";
 
-/** As `kontiki perf` without arguments has them. */
+/** The defaults of `kontiki perf` without arguments. */
 export const USUAL: PerfOptions = {
   tests: TESTS,
   size: 1_024,

@@ -1,4 +1,4 @@
-/** `kontiki perf` against three nodes in simulated time, where it is known how long everything takes. */
+/** `kontiki perf` against three nodes in simulated time, where every duration is known. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { alterQuotas, deleteQuotas } from "../../../src/tools/access/quotas.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -17,7 +17,7 @@ afterAll(() => live.end());
 const SMALL: PerfOptions = { ...USUAL, size: 100, batchSize: 2_000, warmUp: 100, partitions: 3 };
 const asking = <T>(run: (client: KafkaClient) => Promise<T>) => live.withClient(1, run);
 
-/** @param meanwhile called once, when the first measured phase has run for a moment; true is Ctrl-C */
+/** @param meanwhile called once, shortly after the first measured phase starts; returning true simulates Ctrl-C */
 async function measure(more: Partial<PerfOptions>, meanwhile: () => boolean | void = () => undefined) {
   let [isCalled, isStopped] = [false, false];
   const show = (text: () => string) => {
@@ -51,7 +51,7 @@ test.each([
   { acks: "all", compression: "zstd", connections: 2 },
   { acks: "1", compression: "gzip" },
   { acks: "0", compression: "lz4" },
-] as const)("what it counts is what the log holds, with %j", async (how) => {
+] as const)("the reported counts match the log, with %j", async (how) => {
   const { tests, topic } = await measure({
     ...how,
     records: 60,
@@ -64,7 +64,7 @@ test.each([
   await asking((client) => deleteTopic(client, topic));
 });
 
-test("the warm-up is written and not counted, and all stays within --max-bytes", async () => {
+test("the warm-up is written but not counted, and the total stays within --max-bytes", async () => {
   const { first, text, topic } = await measure({ tests: ["produce"], maxBytes: 50_000, keep: true });
   const all = await stored(topic);
   expect(all).toBeGreaterThan(first.records);
@@ -88,7 +88,7 @@ test("a topic that takes the temporary topic's name is neither written to nor re
   await asking((client) => deleteTopic(client, "reused"));
 });
 
-test("an existing topic is written to only if that is said, and never removed", async () => {
+test("an existing topic is written to only on explicit request, and never removed", async () => {
   await asking((client) => createTopic(client, "orders", { partitions: 2, replicas: 3, configs: [] }));
   const { partitions: _, ...usual } = SMALL;
   const run = (more: Partial<PerfOptions>) =>
@@ -105,32 +105,32 @@ test("an existing topic is written to only if that is said, and never removed", 
   expect(await stored("orders")).toBe(70);
 });
 
-test("a refusal says what to change, and leaves no topic", async () => {
+test("a rejected run says what to change, and leaves no topic", async () => {
   const refused = measure({ topic: "tight", config: [["max.message.bytes", "500"]] });
   await expect(refused).rejects.toThrow(/MESSAGE_TOO_LARGE.*lower --batch-size/);
   await removed("tight");
 });
 
-test("Ctrl-C prints what there is, and leaves no topic", async () => {
+test("Ctrl-C prints the results so far, and leaves no topic", async () => {
   const { tests, first, topic, exitCode } = await measure({ rate: { records: 100 } }, () => true);
   expect([tests.length, first.endedBy, exitCode]).toEqual([1, "stopped", 130]);
   expect(first.records).toBeGreaterThan(10);
   await removed(topic);
 });
 
-test("a pause of the cluster shows in every record that was due meanwhile", async () => {
+test("a pause of the cluster adds to the latency of every record that was due during it", async () => {
   const machines = live.cluster.nodes.map(({ machine }) => machine);
   const { first } = await measure({ tests: ["produce"], rate: { records: 200 }, duration: 1_500, inFlight: 1 }, () => {
     for (const one of machines) one.freeze();
     live.world.clock.after(300, () => machines.forEach((one) => one.resume()));
   });
-  // A fifth of the records, of which three were in flight.
+  // The pause delays a fifth of the records, although only three of them were in flight.
   expect(first.records).toBe(300);
   expect(first.latencyMs?.p95).toBeGreaterThan(200);
   expect(first.latencyMs?.p50).toBeLessThan(100);
 });
 
-test("throttling is counted, and a rate that is not reached is said", async () => {
+test("throttling is counted, and a missed target rate is reported", async () => {
   await asking((client) => alterQuotas(client, { "client-id": "kontiki-cli" }, { producer_byte_rate: 1_024 }));
   const { first, text } = await measure({ tests: ["produce"], rate: { records: 600 }, duration: 1_000, size: 200 });
   await asking((client) => deleteQuotas(client, { "client-id": "kontiki-cli" }));
@@ -139,16 +139,20 @@ test("throttling is counted, and a rate that is not reached is said", async () =
   expect(text).toMatch(/a quota throttled \d+ requests?[^]*600 records\/s was not reached[^]*were never sent/);
 });
 
-test.each(["killed", "frozen"])("a leader that is %s in the middle costs retries, and no record", async (how) => {
-  await healed();
-  const node = live.cluster.node(how === "killed" ? 1 : 2); // the first is the one that the command has connected to
-  const { first, text, topic } = await measure({ tests: ["end-to-end"], rate: { records: 40 }, duration: 4_000 }, () =>
-    how === "killed" ? live.down(node.id) : node.machine.freeze(),
-  );
-  expect(first).toMatchObject({ records: 160, missing: 0, unsent: 0 });
-  expect(first.retries).toBeGreaterThan(0);
-  expect(text).toMatch(/errors: .*connection lost[^]*1 partition changed leader/);
-  if (how === "killed") node.start();
-  else node.machine.resume();
-  await removed(topic);
-});
+test.each(["killed", "frozen"])(
+  "a leader that is %s during the run causes retries, but loses no record",
+  async (how) => {
+    await healed();
+    const node = live.cluster.node(how === "killed" ? 1 : 2); // node 1 is the command's bootstrap broker
+    const { first, text, topic } = await measure(
+      { tests: ["end-to-end"], rate: { records: 40 }, duration: 4_000 },
+      () => (how === "killed" ? live.down(node.id) : node.machine.freeze()),
+    );
+    expect(first).toMatchObject({ records: 160, missing: 0, unsent: 0 });
+    expect(first.retries).toBeGreaterThan(0);
+    expect(text).toMatch(/errors: .*connection lost[^]*1 partition changed leader/);
+    if (how === "killed") node.start();
+    else node.machine.resume();
+    await removed(topic);
+  },
+);

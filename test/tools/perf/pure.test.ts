@@ -36,7 +36,7 @@ test("percentiles are never below those of the sorted values, and less than 1 % 
 });
 
 describe("a schedule", () => {
-  test("gives each record of a fixed rate once, with its own due time, however late it is asked", () => {
+  test("yields each record of a fixed rate once, with its own due time, however late it is polled", () => {
     for (const seed of SEEDS) {
       const draw = drawsFrom(seed);
       const [perSecond, partitions] = [1 + draw(2_000), 1 + draw(7)];
@@ -55,7 +55,7 @@ describe("a schedule", () => {
     }
   });
 
-  test("never gives more than its bytes or its records", () => {
+  test("never exceeds its byte limit or its record limit", () => {
     for (const seed of SEEDS) {
       const draw = drawsFrom(seed);
       const phase = { ...ENDLESS, bytes: draw(100_000), records: draw(2_000) };
@@ -69,7 +69,7 @@ describe("a schedule", () => {
     }
   });
 
-  test("a late record counts from when it was due, an early one from when it left", () => {
+  test("latency counts from the due time for a late record, and from the send time for an early one", () => {
     const latency = new Histogram();
     addLatencies(latency, { partition: 0, count: 3, dueMs: 0, gapMs: 0.1, takenMs: 0.05 }, 0.25);
     expect(latency.percentiles()).toMatchObject({ p50: 0.2, max: 0.25 });
@@ -91,7 +91,7 @@ describe("the plan", () => {
   });
 
   test.each([{ records: 2_000_000 }, { rate: { bytes: 100 * MIB } }, { size: 50 * MIB, records: 30 }])(
-    "refuses %j where it does not fit, and names a limit that does",
+    "rejects %j if it does not fit, and suggests a limit that fits",
     (more) => {
       const options = { ...USUAL, ...more };
       let message = "";
@@ -108,7 +108,7 @@ describe("the plan", () => {
   );
 });
 
-test("rates and counts are read as people type them", () => {
+test("rates and counts are parsed in the forms that people type", () => {
   for (const text of ["20000", "20,000", "20_000", "20k", "20K/s", "2e4", "0.02M"])
     expect(rate(text), text).toEqual({ records: 20_000 });
   for (const text of ["50MiB", "50 MiB/s", "50Mi"]) expect(rate(text), text).toEqual({ bytes: 50 * MIB });
@@ -117,7 +117,7 @@ test("rates and counts are read as people type them", () => {
   for (const text of ["", "0", "fast", "1,5", "5 GB x", "-3"]) expect(() => rate(text), text).toThrow("must be");
 });
 
-test("the report says when the client or the distance was the limit", () => {
+test("the report says when the client or the network round trip was the bottleneck", () => {
   const notes = (busy: number, roundTripMs: number) => {
     const tally = new Counters();
     tally.latency.add(50);

@@ -29,7 +29,10 @@ const topic = (replicas: number, more: object = {}, racks = 3) => ({
   topics: [{ name: "t", replicas, racks, settings: settingsWith(more) }],
 });
 const voters = (...hosts: string[]) => ({ voters: hosts.map((host, i) => ({ id: i + 1, host })) });
-/** Dedicated controllers in pods, with one letter for each. "-" is no rack, and "?" a node that cannot report one. */
+/**
+ * Dedicated controllers in pods, with one rack letter per controller. "-" means no rack, and "?" a node that cannot
+ * report its rack.
+ */
 const controllers = (racks: string, machines = "xyz") => ({
   voters: [...racks].map((_, i) => ({ id: 10 + i, host: `pod-${i}.nodes.shop.svc.cluster.local` })),
   hosts: [...racks].map((rack, i) => {

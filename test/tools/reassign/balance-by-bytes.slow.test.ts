@@ -59,7 +59,7 @@ function balanced(start: Held, totals: readonly number[], { racks = 0, foreign =
   };
 }
 
-test("skewed clusters end within 10 % of even for at most 1.3 times the minimum, and then stay as they are", () => {
+test("skewed clusters end within 10 % of even, copying at most 1.3 times the minimum, and stay stable", () => {
   const random = seeded(1);
   const below = (n: number) => Math.floor(random() * n);
   let checked = 0;

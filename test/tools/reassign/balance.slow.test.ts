@@ -13,7 +13,7 @@ import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
 
-/** Six partitions, of which the two that broker 1 leads have all records. */
+/** Six partitions. All records are in the two partitions that broker 1 leads. */
 async function skewed(replicas: number) {
   const stage = await DiskCluster.make(3, { "auto.leader.rebalance.enable": "false" });
   onTestFinished(() => stage.end());

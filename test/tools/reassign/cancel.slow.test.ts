@@ -1,4 +1,4 @@
-/** The controller asks a partition's leader before a cancellation removes an added replica. */
+/** The controller consults a partition's leader before a cancellation removes an added replica. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LeadershipDrain } from "../../../src/broker/replication/leader/leadership-drain.js";
 import { alterPartitionReassignments } from "../../../src/client/admin/reassignments.js";
@@ -25,7 +25,7 @@ async function moving() {
   return { stage, replicas, cancel };
 }
 
-/** Makes the leader of t-0 object, as it does while it awaits a repair. */
+/** Makes the leader of t-0 reject cancellations, as it does while it awaits a repair. */
 function object(times: number): void {
   const spy = vi.spyOn(LeadershipDrain.prototype, "drain");
   onTestFinished(() => spy.mockRestore());

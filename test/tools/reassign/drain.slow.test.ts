@@ -1,4 +1,7 @@
-/** Brokers come and go under clients that write, in virtual time: the commands run as an operator runs them, on a machine of their own, and the history of all clients is judged at the end. */
+/**
+ * Brokers are added and drained while clients write, in simulated time. The commands run on a separate machine, as an
+ * operator would run them, and the history of all clients is checked at the end.
+ */
 import { expect, test } from "vitest";
 import { balanceBrokers } from "../../../src/tools/reassign/balance.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
@@ -10,7 +13,7 @@ import { setVoters } from "../../../src/tools/voters/set-voters.js";
 import { operated, plan, producer, shape, throttles } from "../../cli/operated.js";
 import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
 
-test("three brokers become six and three again, and nothing acknowledged is lost", async () => {
+test("scaling from three brokers to six and back loses no acknowledged record", async () => {
   const notes: string[] = [];
   const topics = ["a", "b"].map((name) => ({ name, partitions: 6, replicas: 3, configs: {} }));
   const reader = {
@@ -23,7 +26,7 @@ test("three brokers become six and three again, and nothing acknowledged is lost
   const result = await operated(
     plan("three to six to three", 6, { topics, clients: [producer("a"), producer("b"), reader] }, 100_000),
     async (client) => {
-      await drainBrokers(client, [4, 5, 6]); // as if they had just come
+      await drainBrokers(client, [4, 5, 6]); // empties brokers 4 to 6, as if they had just joined
       const three = await shape(client);
       expect(three).toMatchObject({ held: [12, 12, 12, 0, 0, 0], cordoned: [4, 5, 6] });
 
@@ -49,11 +52,11 @@ test("three brokers become six and three again, and nothing acknowledged is lost
   expect(notes[0]).toMatch(/^moving \d+ partitions off brokers 4, 5, 6$/);
   expect(notes[1]).toMatch(/^\d+ of \d+ partitions moved, [\d.]+ [KM]iB of [\d.]+ [KM]iB, [\d.]+ ([KM]iB|bytes)\/s/);
   expect(result.acknowledged.all).toBeGreaterThan(10_000);
-  expect(result.troubles).toEqual([]); // each record was acknowledged, some by a second try where a leader had moved
+  expect(result.troubles).toEqual([]); // every record was acknowledged, some after a retry because a leader had moved
 }, 180_000);
 
 test.each(["by the command", "leader", "follower"] as const)(
-  "a throttled move takes as long as its size and the rate say, and clients are not held up by it: %s",
+  "a throttled move takes the time that its size and rate imply, and does not delay clients: %s",
   async (side) => {
     const [rate, written] = [200_000, 50_000];
     const own = side !== "by the command";
@@ -92,11 +95,12 @@ test.each(["by the command", "leader", "follower"] as const)(
     });
     expect(bytes).toBeGreaterThan(1_000_000);
     expect(tookMs).toBeGreaterThan((bytes / rate - 1.5) * 1_000);
-    expect(tookMs).toBeLessThan((bytes / (rate - written) + 3) * 1_000); // what is written meanwhile comes along
+    // records written during the move are copied too
+    expect(tookMs).toBeLessThan((bytes / (rate - written) + 3) * 1_000);
   },
 );
 
-test("a drain that was cut off goes on where it was, one that is cancelled is taken back, and what cannot be changes nothing", async () => {
+test("an interrupted drain resumes, a cancelled one is undone, and an impossible one changes nothing", async () => {
   const topics = [{ name: "t", partitions: 6, replicas: 2, configs: {} }];
   await operated(
     plan("cut off", 3, { topics, clients: [producer("t", { recordsPerBatch: 10, recordBytes: 1_000 })] }, 90_000),
@@ -139,7 +143,7 @@ test("a drain that was cut off goes on where it was, one that is cancelled is ta
   );
 });
 
-test("what has no leader cannot move, and what an earlier run has begun is not planned anew", () => {
+test("a leaderless partition cannot move, and a move begun by an earlier run keeps its target", () => {
   const brokers = [1, 2, 3].map((id) => ({ id, rack: null, disk: null, isUp: true, isCordoned: id === 3 }));
   const one = { topic: "t", partition: 0, bytes: 10, leader: 1, adding: [], removing: [], replicas: [1, 3] };
   expect(drainMoves({ brokers, partitions: [one] }, new Set([3]))).toMatchObject([

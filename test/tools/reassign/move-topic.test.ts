@@ -5,7 +5,7 @@ import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
 import { aimedAt } from "../../../src/tools/common/suggested-commands.js";
 import { blockedText } from "../../../src/tools/reassign/reassign.js";
 
-test("brokers keep the replicas that they have, and all get and lead about as many", () => {
+test("brokers keep their existing replicas, and all get about as many replicas and leaders", () => {
   const brokers = fc.uniqueArray(fc.integer({ min: 0, max: 8 }), { minLength: 1, maxLength: 6 });
   fc.assert(
     fc.property(brokers, fc.array(brokers, { minLength: 1, maxLength: 30 }), fc.nat(5), (to, now, more) => {
@@ -34,7 +34,7 @@ test("a topic that comes from other brokers is spread evenly", () => {
   expect(count((target) => target.slice(0, 1))).toEqual([4, 4, 4]);
 });
 
-test("a move that is blocked names the brokers, and what there is to do", () => {
+test("a blocked move names the brokers, and says what to do", () => {
   const brokers = { sources: [], down: [], silent: [] };
   expect(blockedText("t", brokers)).toBe("");
   expect(blockedText("t", { ...brokers, silent: [5] })).toContain("waiting for broker 5, which does not respond");
@@ -46,7 +46,7 @@ test("a move that is blocked names the brokers, and what there is to do", () => 
   );
 });
 
-test("more replicas than brokers are refused", () => {
+test("more replicas than brokers are rejected", () => {
   expect(() => targetsOf([[1, 2, 3]], [4, 5], null)).toThrow(
     "3 replicas require 3 brokers, but --to lists only 2: list more brokers, or use --replicas 2",
   );

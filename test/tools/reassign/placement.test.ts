@@ -70,7 +70,7 @@ test("a drain moves all replicas off the leaving brokers and no others, and keep
   );
 });
 
-test("what six brokers held evenly three hold evenly, and lead evenly", () => {
+test("draining six balanced brokers to three keeps replicas and leaders balanced", () => {
   const held = Array.from({ length: 60 }, (_, partition): PlacedPartition => ({
     topic: `t${partition % 5}`,
     partition,
@@ -83,7 +83,7 @@ test("what six brokers held evenly three hold evenly, and lead evenly", () => {
   expect(rooms.map(({ id }) => then.filter(({ replicas }) => replicas[0] === id).length)).toEqual([20, 20, 20]);
 });
 
-test("too few brokers, and too full disks, are refused with the numbers", () => {
+test("too few brokers and overfull disks are rejected, with the numbers", () => {
   const held: readonly PlacedPartition[] = [
     { topic: "orders", partition: 0, replicas: [0, 1, 2], bytes: 30 * GIB },
     { topic: "small", partition: 0, replicas: [2], bytes: 0 },
@@ -92,7 +92,8 @@ test("too few brokers, and too full disks, are refused with the numbers", () => 
     'orders has 3 replicas of each partition, and only 2 brokers would remain (0, 1): keep more brokers, or reduce the replicas first ("kontiki topics move orders --to 0,1 --replicas 2")',
   );
   expect(() => planDrain(held.slice(1), [], new Set([2]))).toThrow(/no broker would remain: keep more brokers$/);
-  expect(planDrain(held, [room(0), room(3)], new Set([2]))).toMatchObject([{ replicas: [0, 1, 3] }, { partition: 0 }]); // 1 is down for a moment
+  // broker 1 is temporarily down
+  expect(planDrain(held, [room(0), room(3)], new Set([2]))).toMatchObject([{ replicas: [0, 1, 3] }, { partition: 0 }]);
   const others = [room(0), room(1), room(3, null, 51)];
   expect(() => planDrain(held, others, new Set([2]))).toThrow(
     "30 GiB would have to move, and a disk would be more than 80 % full; no broker has enough disk space for orders-0 (30 GiB):",
@@ -100,11 +101,12 @@ test("too few brokers, and too full disks, are refused with the numbers", () => 
   expect(() => planDrain(held, others, new Set([2]))).toThrow(
     "broker 3: 51 GiB of 100 GiB used, 29 GiB left up to 80 %",
   );
-  expect(planDrain(held, [room(0), room(1), room(3, null, 50)], new Set([2]))).toHaveLength(2); // exactly full enough
-  expect(planDrain(held, [room(0), room(1), { id: 3, rack: null, disk: null }], new Set([2]))).toHaveLength(2); // its size is unknown
+  expect(planDrain(held, [room(0), room(1), room(3, null, 50)], new Set([2]))).toHaveLength(2); // exactly at the limit
+  // the disk size of broker 3 is unknown
+  expect(planDrain(held, [room(0), room(1), { id: 3, rack: null, disk: null }], new Set([2]))).toHaveLength(2);
 });
 
-test("disks that differ in size are filled by what they have room for", () => {
+test("disks of different sizes are filled according to their capacity", () => {
   const held = Array.from({ length: 10 }, (_, partition): PlacedPartition => ({
     topic: "t",
     partition,
@@ -131,7 +133,7 @@ test("new brokers get their share, of empty partitions with the fewest possible 
       for (const { before: old, replicas } of moves) expect(new Set(replicas).size).toBe(old.length);
       expect(
         planBalance(after(held, moves), plain).filter((move) => move.replicas.some((id) => !move.before.includes(id))),
-      ).toEqual([]); // once is enough
+      ).toEqual([]); // a second balance moves no replica
     }),
   );
   const held = Array.from({ length: 60 }, (_, partition): PlacedPartition => ({
@@ -159,7 +161,7 @@ test("balancing does not fill a disk beyond the limit", () => {
   expect(counts(after(held, planBalance(held, [room(0), room(1, null, 60)])), [room(1)])).toEqual([2]);
 });
 
-test("a plan for thousands of partitions takes no longer than a person waits", () => {
+test("a plan for thousands of partitions is computed fast enough for interactive use", () => {
   const held = Array.from({ length: 6_000 }, (_, i) => ({
     topic: `topic-${i % 50}`,
     partition: Math.floor(i / 50),

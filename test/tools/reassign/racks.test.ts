@@ -1,4 +1,4 @@
-/** Rack spread in the planners and in `kontiki status`, judged without the measure that they share. */
+/** Rack spread in the planners and in `kontiki status`, checked independently of the metric that they share. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { RackSpread } from "../../../src/platform/base/rack-spread.js";
@@ -159,7 +159,7 @@ test.each([
   expect(rackNameNotes(brokersIn(racks)).map((note) => note.split(",")[0])).toEqual(findings);
 });
 
-test("a move warns if it gives up a rack, unless each remaining replica has its own", () => {
+test("a move warns if it drops a rack, unless each remaining replica is in a different rack", () => {
   const brokers = brokersIn("abca").map((one) => ({ ...one, isUp: true, isCordoned: false }));
   const warningOf = (replicas: readonly number[]) =>
     rackWarning(brokers, [{ topic: "t", partition: 0, bytes: 1, before: [0, 1, 2], replicas }], "choose");

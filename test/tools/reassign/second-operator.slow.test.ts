@@ -84,7 +84,7 @@ test("a balance fails if its moves are cancelled", async () => {
   expect(holders()).toEqual(["1", "1"]);
 });
 
-test("a repeated balance elects the leaders that an interrupted one has left, and shows the real leaders", async () => {
+test("a repeated balance finishes the elections of an interrupted one, and shows the real leaders", async () => {
   const { stage, run } = await staged([1, 2, 3], true);
   await run(balanceBrokers);
   const [first = [], second = []] = stage.partitions().map(({ replicas }) => replicas);
@@ -119,7 +119,7 @@ test("a move does not report success for a deleted topic", async () => {
   expect(await run(throttles)).toEqual([]);
 });
 
-test("a faster move keeps the rate of a slower one and says so, and gets its own rate when that one ends", async () => {
+test("a faster move keeps a slower move's rate with a note, and gets its own rate when that move ends", async () => {
   const { stage, run, holders } = await staged();
   await stage.create("u", 1, 1);
   await run((client) => moveTopic(client, "u", { to: [1], replicas: null }));
@@ -239,7 +239,7 @@ test("a move keeps an administrator's throttled replicas, and a rate that was ch
 test.each([
   ["ends last", false],
   ["is cancelled", true],
-])("an administrator's rate returns when the second of two overlapping moves %s", async (_, isCancelled) => {
+])("an administrator's rate is restored when the second of two overlapping moves %s", async (_, isCancelled) => {
   const { run, during } = await staged();
   const rate = "9007199254740993";
   await run((client) => set(client, "topic", "t", LIST, "0:3"));

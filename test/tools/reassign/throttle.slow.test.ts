@@ -1,4 +1,4 @@
-/** Throttles of moves beside those that an administrator has set. */
+/** How the throttles of moves coexist with throttles that an administrator has set. */
 import { expect, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -43,7 +43,7 @@ const settings = (client: KafkaClient, topic: string) =>
     return values;
   });
 
-test("a throttled move leaves another topic's throttle as it was, and one without a throttle removes what an earlier one left behind", async () => {
+test("a throttled move keeps another topic's throttle, and an unthrottled move removes a leftover one", async () => {
   const topics = ["a", "b"].map((name) => ({ name, partitions: 2, replicas: 1, configs: {} }));
   await operated(plan("throttles of others", 3, { topics, clients: [] }, 60_000), async (client) => {
     const own = [`${LED}=0:1,1:2`, `${RATE}=500000`];

@@ -83,7 +83,7 @@ test.each([1, 2])("the last records are counted without markers and aborted reco
   const [topic, draw] = [`mixed-${seed}`, drawsFrom(seed)];
   await stage.create(topic, 3);
   for (let i = 0; i < 24; i++) {
-    const timestamp = () => cluster.wallMs - draw(200); // not in the order of offsets
+    const timestamp = () => cluster.wallMs - draw(200); // timestamps are not in offset order
     const records = numbered(`${i}-`, 1 + draw(5)).map((value) =>
       stage.record(null, value, { timestamp: timestamp() }),
     );
@@ -104,7 +104,7 @@ test.each([1, 2])("the last records are counted without markers and aborted reco
   }
 });
 
-test("the last records are found across the gaps of compaction, and new ones follow", async () => {
+test("the last records are found across compaction gaps, and new records follow", async () => {
   const configs = {
     "cleanup.policy": "compact",
     "internal.segment.bytes": "4000",
@@ -128,7 +128,7 @@ test("the last records are found across the gaps of compaction, and new ones fol
   expect(valuesOf(run.records)).toEqual([...all.slice(2), "new"]);
 });
 
-test("a group that stops after some records gets the next ones next time, and ends behind the last marker", async () => {
+test("a group that stops early resumes at the next record, and finally commits past the last marker", async () => {
   await stage.create("steps", 3);
   for (const partition of [0, 1, 2])
     await (
@@ -150,19 +150,22 @@ test("a group that stops after some records gets the next ones next time, and en
   expect([again.records, again.notes]).toEqual([[], [expect.stringContaining("resumes at its committed offsets")]]);
 });
 
-test.each(["fails", "stalls"])("what an output that %s has not taken is not committed", async (how) => {
-  await stage.create(how, 1);
-  await put(how, 0, numbered("", 100), 1_000);
-  let slices = 0;
-  const broken = () => (how === "fails" ? Promise.reject(new Error("closed")) : new Promise<void>(() => undefined));
-  const run = start(how, { group: how }, () => (++slices === 2 ? broken() : Promise.resolve()));
-  if (how === "fails") await expect(run.end).rejects.toThrow("closed");
-  else await cluster.until("it stalls", () => slices === 2).then(run.stop);
-  expect(run.records.length).toBeGreaterThan(0);
-  expect(await committed(how)).toEqual([`0:${run.records.length}`]);
-  expect(await membersOf(how)).toEqual([]);
-  expect(valuesOf([...run.records, ...(await read(how, { group: how }))])).toEqual(numbered("", 100));
-});
+test.each(["fails", "stalls"])(
+  "if the output %s, the records that it has not accepted are not committed",
+  async (how) => {
+    await stage.create(how, 1);
+    await put(how, 0, numbered("", 100), 1_000);
+    let slices = 0;
+    const broken = () => (how === "fails" ? Promise.reject(new Error("closed")) : new Promise<void>(() => undefined));
+    const run = start(how, { group: how }, () => (++slices === 2 ? broken() : Promise.resolve()));
+    if (how === "fails") await expect(run.end).rejects.toThrow("closed");
+    else await cluster.until("it stalls", () => slices === 2).then(run.stop);
+    expect(run.records.length).toBeGreaterThan(0);
+    expect(await committed(how)).toEqual([`0:${run.records.length}`]);
+    expect(await membersOf(how)).toEqual([]);
+    expect(valuesOf([...run.records, ...(await read(how, { group: how }))])).toEqual(numbered("", 100));
+  },
+);
 
 test("a note names at most 20 partitions of a topic", async () => {
   await stage.create("wide", 46);
@@ -173,7 +176,7 @@ test("a note names at most 20 partitions of a topic", async () => {
   for (const member of members) await member.stop();
 });
 
-test("members that come and go while records are printed print each once, also of an added partition", async () => {
+test("each record is printed once while members join and leave, even from an added partition", async () => {
   await stage.create("shared", 4);
   for (const partition of [0, 1, 2, 3]) await put("shared", partition, numbered(`${partition}-`, 500), 1_000);
   const slowly = () => cluster.world.clock.sleep(700);
@@ -196,7 +199,7 @@ test("members that come and go while records are printed print each once, also o
   expect(printed().sort()).toEqual(valuesOf(await read("shared")).sort());
 });
 
-test("a member skips no record of a topic that is made anew, or of a partition that is added after latest", async () => {
+test("a member skips no record of a recreated topic, or of a partition added after starting at latest", async () => {
   await stage.create("anew", 1);
   await put("anew", 0, ["old"]);
   let pause = Promise.resolve();
@@ -219,7 +222,7 @@ test("a member skips no record of a topic that is made anew, or of a partition t
   expect(valuesOf(run.records)).toEqual(["added", "held", ...numbered("", 4)]);
 });
 
-test("a member that is stopped while it joins leaves at once", async () => {
+test("a member that is stopped while it joins leaves immediately", async () => {
   await stage.create("idle", 1);
   const run = start("idle", { group: "hasty" });
   await cluster.sim.sleep(1_000);
@@ -291,7 +294,7 @@ test("the idle timeout does not count the time of a slow output", async () => {
   expect(Math.round(endMs - startMs)).toBeGreaterThanOrEqual(600);
 });
 
-test("a member outlasts its coordinator, and commits at the next one", async () => {
+test("a member survives the loss of its coordinator, and commits at the new coordinator", async () => {
   await createTopic(stage.client, "lasting", { partitions: 3, replicas: 3, configs: [] });
   await stage.settle();
   const run = start("lasting", { group: "steady" });

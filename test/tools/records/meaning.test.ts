@@ -58,7 +58,7 @@ const read = (line: string, options = {}) =>
 const findings = (registry: RegistryClient | null, ...lines: readonly string[]) =>
   findingsIn(["key", "value"], registry, lines);
 
-/** @param parts those that are written as bytes */
+/** @param parts the record parts that are written as raw bytes */
 async function findingsIn(parts: readonly RecordPart[], registry: RegistryClient | null, lines: readonly string[]) {
   const found: string[] = [];
   const check = schemaCheck(registry, clock, {
@@ -73,7 +73,7 @@ async function findingsIn(parts: readonly RecordPart[], registry: RegistryClient
   return found.join("\n");
 }
 
-test("saved bytes are loaded only if the registry reads them as their decoded form", async () => {
+test("saved bytes are loaded only if the registry decodes them to the saved decoded form", async () => {
   const own = await registryWith("cents");
   expect(await findings(own, SAVED)).toBe("");
   expect(await findings(own, SAVED.replace('"cents":1', '"cents":2'))).toMatch(/^error: "decoded" differs.*--schema/);
@@ -86,7 +86,7 @@ test("unknown schema ids only warn if the registry has no subject for the topic"
   expect(await findings(memoryRegistry().registry, SAVED, SAVED)).toMatch(/^note: .*not verified.*--registry.*$/);
 });
 
-test("with a schema, an edit of the bytes does not silently lose to the decoded form", async () => {
+test("with a schema, an edit of the bytes is not silently overridden by the decoded form", async () => {
   const own = await registryWith("cents");
   const encoding = (line: string) => findingsIn([], own, [line]);
   const edited = SAVED.replace("\\u0002", "\\u0004");
@@ -108,7 +108,7 @@ test.each([
   [{ type: "fixed", name: "D", size: 12, logicalType: "duration" }, [], "\x07".padEnd(12, "\0")],
   [{ type: "bytes", logicalType: "big-decimal" }, [6], "\x02\x07\x04"],
   [{ type: "bytes", logicalType: "decimal", precision: 2, scale: 1 }, [4], "\x07\xff"],
-])("%j, saved as bytes by an earlier version, is not taken as edited", async (type, length, bytes) => {
+])("%j, saved as bytes by an earlier version, is not treated as edited", async (type, length, bytes) => {
   const own = await registryWith("cents", type);
   const line = (text: string) => savedAs([...length, ...Buffer.from(bytes, "latin1")], JSON.stringify(text));
   expect(await findings(own, line(bytes))).toBe("");
@@ -125,7 +125,7 @@ test("a load says once which checks it skips if the topic's settings cannot be r
   expect(notes).toEqual([expect.stringMatching(/DescribeConfigs.*retention.*compacted/)]);
 });
 
-test("text for a topic with a subject gets one warning, and a tombstone none", async () => {
+test("plain text for a topic with a subject gets one warning, and a tombstone gets none", async () => {
   const own = await registryWith("cents");
   expect(await findings(own, '{"value":"a"}', '{"value":"b"}')).toMatch(/^note: t has the subject t-value.*$/);
   expect(await findings(own, '{"key":"k","value":null}')).toBe("");

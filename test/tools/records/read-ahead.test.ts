@@ -3,7 +3,7 @@ import { readAhead } from "../../../src/tools/records/read-ahead.js";
 
 const KIB = 1024;
 
-test("what comes while the last piece is taken comes in one, up to a limit, and in order", async () => {
+test("chunks that arrive while the consumer is busy are merged in order, up to a limit", async () => {
   let read = 0;
   async function* input() {
     for (let i = 0; i < 200; i++) {
@@ -24,7 +24,7 @@ test("what comes while the last piece is taken comes in one, up to a limit, and 
   expect(pieces).toBeLessThan(20);
 });
 
-test("a typed line does not wait for the next; a fault comes after what was there before it", async () => {
+test("a typed line is delivered without waiting for the next, and an error follows the data before it", async () => {
   let type: (line: string | null) => void = () => undefined;
   const typed = () => new Promise<string | null>((resolve) => (type = resolve));
   async function* input() {

@@ -45,7 +45,7 @@ async function read(
 const lines = (records: readonly Consumed[], separator: string | null = null) =>
   records.map((one) => Buffer.from(textOf(one, separator)).toString());
 
-test("lines with keys come back as they went in, each key in the partition where every client puts it", async () => {
+test("keyed lines round-trip, and each key goes to the partition that other clients would choose", async () => {
   const shown = await send("letters", "a:1\nb:2\na:3\nno key\n:empty\nlast:without an end", ":");
   expect(shown).toEqual({ text: "6 records acknowledged", data: { topic: "letters", records: 6 } });
   const { records } = await read("letters");
@@ -60,17 +60,18 @@ test("lines with keys come back as they went in, each key in the partition where
   for (const { key, partition } of records) if (key !== null) expect(partition).toBe(partitionOfKey(key, 3));
 });
 
-test("from an offset, from the end, one partition, and so many", async () => {
+test("consume can start at an offset or the end, read one partition, and limit the count", async () => {
   await cluster.withClient(1, (client) => createTopic(client, "row", { partitions: 1, replicas: 1, configs: [] }));
   await send("row", "0\n1\n2\n3\n4\n");
   expect(lines((await read("row", { from: 3 })).records)).toEqual(["3\n", "4\n"]);
   expect(lines((await read("row", { from: 1, max: 2 })).records)).toEqual(["1\n", "2\n"]);
   expect(lines((await read("row", { from: "latest" })).records)).toEqual([]);
-  expect(lines((await read("row", { from: 99 })).records)).toEqual([]); // the nearest that is there: the end
+  // starts at the nearest existing offset, which is the end
+  expect(lines((await read("row", { from: 99 })).records)).toEqual([]);
   await expect(read("row", { partition: 1 })).rejects.toThrow("row has no partition 1: it has 1, numbered from 0");
 });
 
-test("a reader that follows gets what comes later", async () => {
+test("a following reader gets records that are written later", async () => {
   await cluster.withClient(1, (client) => createTopic(client, "news", { partitions: 2, replicas: 1, configs: [] }));
   await send("news", "old\n");
   const sent: Promise<unknown>[] = [];
@@ -98,7 +99,7 @@ test("the error for an existing topic mentions automatic creation", async () => 
   await expect(topicOf("letters", 1)).rejects.toThrow(/it already exists .*--if-not-exists/);
 });
 
-test("a line that is too large is named before anything behind it is sent, with what is in the log", async () => {
+test("an oversized line is reported, with what was written, before any later line is sent", async () => {
   await topicOf("small", 2, ["max.message.bytes", "200"]);
   await expect(send("small", `fits\nso does this\n${"x".repeat(500)}\nnever sent\n`)).rejects.toThrow(
     /^line 3 is too large: its batch has 570 bytes, and small accepts at most 200 .*max\.message\.bytes=570" raises the limit\n {2}lines 1-2 were written, nothing from line 3 on$/,
@@ -114,14 +115,14 @@ test("a line that is too large is named before anything behind it is sent, with 
   );
 });
 
-test("many small lines are cut into batches that the topic takes, in order", async () => {
+test("many small lines are split, in order, into batches that the topic accepts", async () => {
   await topicOf("cut", 1, ["max.message.bytes", "1000"]);
   const sent = Array.from({ length: 200 }, (_, i) => `${i}`.padEnd(100, "."));
   expect((await send("cut", `${sent.join("\n")}\n`)).text).toBe("200 records acknowledged");
   expect(lines((await read("cut")).records)).toEqual(sent.map((line) => `${line}\n`));
 });
 
-test("a line without a key for a compacted topic: the second try goes on where the first has ended, and doubles none", async () => {
+test("after a keyless line fails on a compacted topic, a second run resumes without duplicates", async () => {
   await topicOf("last", 4, ["cleanup.policy", "compact"]);
   const sent = [
     ...Array.from({ length: 10 }, (_, i) => `k${i}:v${i}`),
@@ -157,7 +158,7 @@ test("a stopped command reports which lines were written", async () => {
   expect(lines((await read("stopped")).records)).toEqual(["one\n", "two\n"]);
 });
 
-test("from a time, and a word where nothing is found", async () => {
+test("consume can start at a time, and prints a note if it finds nothing", async () => {
   await topicOf("times", 1);
   await send("times", "old\n");
   const between = cluster.wallMs + 5;
@@ -187,7 +188,7 @@ test("from a time, and a word where nothing is found", async () => {
   expect((await read("empty", { from: "latest" })).notes).toEqual([]);
 });
 
-test("a record as data: text where it is text, base64 where it is not, null where nothing is", () => {
+test("a record as data uses text if possible, base64 for binary data, and null for missing parts", () => {
   const record = {
     partition: 2,
     offset: 7,
@@ -207,7 +208,7 @@ test("a record as data: text where it is text, base64 where it is not, null wher
   });
 });
 
-test("a key separator that no line contains is noted: a shell takes the backslash of \\t away", async () => {
+test("a key separator that no line contains is noted, since a shell strips the backslash of \\\\t", async () => {
   const notes: string[] = [];
   await cluster.withClient(1, (client) =>
     produce(client, "letters", chunks("a\t1\n"), { keySeparator: "@", note: (text) => notes.push(text) }),
@@ -215,7 +216,7 @@ test("a key separator that no line contains is noted: a shell takes the backslas
   expect(notes).toEqual(['no line contains the key separator "@": the records have no keys']);
 });
 
-test("an empty value deletes its key where that is asked for, and a marker brings each null back as it was", async () => {
+test("an empty value becomes a tombstone on request, and a null marker round-trips each null", async () => {
   await topicOf("prices", 1, ["cleanup.policy", "compact"]);
   const put = (text: string, nulls?: NullText) =>
     cluster.withClient(1, (client) => produce(client, "prices", chunks(text), { keySeparator: ":", nulls }));

@@ -61,39 +61,43 @@ const lines = (...objects: readonly object[]) => objects.map((one) => `${JSON.st
 
 const TEXTS = ["", "a", "null", "\ufeffé😀", "a\r\nb\r", "\0\x1b\x7f\u009b\u2028\u202e\ufffd", '{"base64":"AA=="}'];
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("all of a record comes back byte for byte, seed %i", async (seed) => {
-  let state = seed * 7919;
-  const below = (bound: number) => (state = (state * 48271) % 0x7fffffff) % bound;
-  const someText = () => TEXTS[below(TEXTS.length)] ?? "";
-  const someBytes = () =>
-    [null, Buffer.from(someText()), Buffer.from(Array.from({ length: below(40) }, () => below(256)))][below(3)] ?? null;
-  const records = Array.from({ length: 80 }, () => ({
-    partition: below(3),
-    timestamp: [-1, 0, cluster.wallMs - below(1e6)][below(3)] ?? 0,
-    key: someBytes(),
-    value: someBytes(),
-    headers: Array.from({ length: below(4) }, () => ({ key: someText(), value: someBytes() })),
-  })).sort((a, b) => a.partition - b.partition);
-  const [source, target] = [await newTopic(3, "retention.ms=-1"), await newTopic(3, "retention.ms=-1")];
-  const codec = CODECS[seed % CODECS.length];
-  await cluster.withClient(1, async (client) => {
-    const leaders = new TopicLeaders(client, source, "Produce");
-    await leaders.refresh();
-    const producer = new Producer(leaders, await newProducerId(leaders), { giveUpMs: 60_000 });
-    await Promise.all(
-      records.map((record) => new Promise<Outcome>((settle) => producer.send({ record, settle }, record.partition))),
-    );
-    leaders.close();
-  });
-  const saved = Buffer.concat((await read(source)).map((record) => jsonOf(source, record)));
-  expect(await send(target, saved, { codec }, 1 + below(500))).toEqual([]);
-  expect((await read(target)).map(plain)).toEqual(records.map(plain));
-  const stored = await cluster.withClient(1, async (client) => {
-    const [{ topicId } = expect.unreachable()] = (await client.metadata([target])).topics;
-    return fetchStored(client, { topic: target, topicId, partition: 0 }, { offset: 0, maxBytes: 1 });
-  });
-  expect(CODECS[readBatchHeader(stored.records ?? new Uint8Array()).attributes & 7]).toBe(codec);
-});
+test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
+  "every part of a record round-trips byte for byte, seed %i",
+  async (seed) => {
+    let state = seed * 7919;
+    const below = (bound: number) => (state = (state * 48271) % 0x7fffffff) % bound;
+    const someText = () => TEXTS[below(TEXTS.length)] ?? "";
+    const someBytes = () =>
+      [null, Buffer.from(someText()), Buffer.from(Array.from({ length: below(40) }, () => below(256)))][below(3)] ??
+      null;
+    const records = Array.from({ length: 80 }, () => ({
+      partition: below(3),
+      timestamp: [-1, 0, cluster.wallMs - below(1e6)][below(3)] ?? 0,
+      key: someBytes(),
+      value: someBytes(),
+      headers: Array.from({ length: below(4) }, () => ({ key: someText(), value: someBytes() })),
+    })).sort((a, b) => a.partition - b.partition);
+    const [source, target] = [await newTopic(3, "retention.ms=-1"), await newTopic(3, "retention.ms=-1")];
+    const codec = CODECS[seed % CODECS.length];
+    await cluster.withClient(1, async (client) => {
+      const leaders = new TopicLeaders(client, source, "Produce");
+      await leaders.refresh();
+      const producer = new Producer(leaders, await newProducerId(leaders), { giveUpMs: 60_000 });
+      await Promise.all(
+        records.map((record) => new Promise<Outcome>((settle) => producer.send({ record, settle }, record.partition))),
+      );
+      leaders.close();
+    });
+    const saved = Buffer.concat((await read(source)).map((record) => jsonOf(source, record)));
+    expect(await send(target, saved, { codec }, 1 + below(500))).toEqual([]);
+    expect((await read(target)).map(plain)).toEqual(records.map(plain));
+    const stored = await cluster.withClient(1, async (client) => {
+      const [{ topicId } = expect.unreachable()] = (await client.metadata([target])).topics;
+      return fetchStored(client, { topic: target, topicId, partition: 0 }, { offset: 0, maxBytes: 1 });
+    });
+    expect(CODECS[readBatchHeader(stored.records ?? new Uint8Array()).attributes & 7]).toBe(codec);
+  },
+);
 
 test("a partition that the target lacks is chosen by the key, with a note; auto does so for all", async () => {
   const input = lines(
@@ -111,7 +115,7 @@ test("a partition that the target lacks is chosen by the key, with a note; auto 
   await expect(send(auto, input, { partition: 2 })).rejects.toThrow(`${auto} has no partition 2: it has 2`);
 });
 
-test("options replace what a line says, and add headers", async () => {
+test("options override the fields of a line, and add headers", async () => {
   const [topic, timestamp] = [await newTopic(2), cluster.wallMs - 5];
   const options = { key: Buffer.from("K"), partition: 1, timestamp, headers: [{ key: "h", value: null }] };
   await send(
@@ -132,7 +136,7 @@ test("options replace what a line says, and add headers", async () => {
   ]);
 });
 
-test("without the option such lines are values, and a note names it", async () => {
+test("without --input-format json, JSON lines are plain values, and a note suggests the option", async () => {
   const topic = await newTopic(1);
   const own = lines({ key: "k", value: "v" });
   expect(await send(topic, own, { format: undefined })).toEqual([]);
@@ -141,7 +145,7 @@ test("without the option such lines are values, and a note names it", async () =
   expect((await read(topic)).map(({ value }) => `${text(value)}\n`)).toEqual([own, saved.toString()]);
 });
 
-test("timestamps that the topic would soon delete need consent, and those that it replaces get a note", async () => {
+test("timestamps that would soon expire need consent, and timestamps that the topic replaces get a note", async () => {
   const old = lines({ value: "", timestamp: cluster.wallMs - 7_200_000 });
   const short = await newTopic(1, "retention.ms=3600000");
   await expect(send(short, old + old)).rejects.toThrow(/^2 records .*--timestamp now.*\n {2}no line was written$/);
@@ -152,7 +156,7 @@ test("timestamps that the topic would soon delete need consent, and those that i
   expect(await send(own, old)).toEqual([expect.stringContaining("LogAppendTime")]);
 });
 
-test("a wrong line ends the input after the lines before it", async () => {
+test("an invalid line ends the input, after the preceding lines are written", async () => {
   const topic = await newTopic(1);
   const wrong = {
     '{"value": "a"': "is not a JSON object",
@@ -182,7 +186,7 @@ test("the topic's limit holds for a record with its headers, after compression",
   expect(await read(topic)).toHaveLength(2);
 });
 
-test("writeRecord says where its record is, or why it is not", async () => {
+test("writeRecord reports where its record was written, or why it was not", async () => {
   const topic = await newTopic(2, "cleanup.policy=compact");
   const write = (key: Buffer | null, partition: number) =>
     cluster.withClient(1, (client) => writeRecord(client, topic, { key, value: null, partition }));
@@ -267,7 +271,7 @@ test("a line without the key separator among others is counted, or rejected on r
   );
 });
 
-test("a pipe that stops part of the way says how to resume, and warns about what it wrote", async () => {
+test("a pipe that stops partway says how to resume, and warns about what it wrote", async () => {
   const topic = await newTopic(1);
   const saved = (source: string, offset: number) => ({ topic: source, partition: 0, offset, value: "" });
   const input = `${lines(saved("a", 4), saved("b", 7))}${" ".repeat(3 << 20)}\n${lines({ ...saved("a", 5), transaction: "aborted" })}`;

@@ -1,8 +1,11 @@
-/** Files of lines as people, Windows and spreadsheets save them: the same records come of each, and bytes that are no text stay what they are. */
+/**
+ * Line files as editors, Windows and spreadsheets save them all yield the same records, and non-text bytes are
+ * preserved.
+ */
 import { expect, test } from "vitest";
 import { isLegacyEncoding, linesOf, asUtf8Lines } from "../../../src/tools/records/split-input-lines.js";
 
-/** In chunks of one size, since nothing may depend on how they come. */
+/** Yields chunks of the given size, since the result must not depend on chunk boundaries. */
 async function* chunks(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += size) yield await Promise.resolve(bytes.subarray(at, at + size));
 }
@@ -47,13 +50,13 @@ test.each([
   ["numbers of two bytes", [1, 0, 2, 0, 3, 0]],
   ["a CR before the end of a line that is no text", [0, 1, 13]],
   ["a CR within a line", [65, 13, 66]],
-])("%s stays as it is", async (_, line) => {
+])("%s is preserved", async (_, line) => {
   expect((await read(Buffer.from([...line, 10, ...line, 10]))).lines).toEqual(
     [line, line].map((one) => Buffer.from(one).toString("latin1")),
   );
 });
 
-test("old exports end their lines in CR alone: each is a record, which a note says", async () => {
+test("in old exports with CR-only line endings, each line is a record, and a note says so", async () => {
   const notes = ["the input uses CR line endings: each line becomes a record"];
   const old = TEXT.replaceAll("\n", "\r");
   for (const size of [1, 3, 1 << 16]) {
@@ -69,18 +72,18 @@ test("old exports end their lines in CR alone: each is a record, which a note sa
   });
 });
 
-test("where the first line ends in LF alone, a CR belongs to its record", async () => {
+test("if the first line ends in LF alone, a CR is part of its record", async () => {
   expect((await read(Buffer.from("a\nb\r\nc\r"))).lines).toEqual(["a", "b\r", "c\r"]);
   expect((await read(Buffer.from("only\r"))).lines).toEqual(["only\r"]);
 });
 
-test("nothing is no record; a single line end is an empty one", async () => {
+test("empty input has no record, and a single line ending is one empty record", async () => {
   expect((await read(Buffer.alloc(0))).lines).toEqual([]);
   expect((await read(Buffer.from("\ufeff"))).lines).toEqual([]);
   expect((await read(Buffer.from("\n"))).lines).toEqual([""]);
 });
 
-test("what begins as UTF-16 and is cut within a letter is refused by name", async () => {
+test("UTF-16 input that is truncated within a character is rejected with a specific error", async () => {
   await expect(read(utf16("\ufeffab\n").subarray(0, -1))).rejects.toThrow(
     "begins as UTF-16 but is not valid UTF-16: save it as UTF-8",
   );
@@ -98,7 +101,7 @@ test("an input that cannot be read further is reported in one line", async () =>
   await expect(reading()).rejects.toThrow(/^the input cannot be read: EIO: i\/o error, read$/);
 });
 
-test("lines over chunks; a long one comes alone, one that never ends is given up", async () => {
+test("lines can span chunks, a long line is yielded alone, and an endless line is rejected", async () => {
   const long = "y".repeat(70_000);
   const pieces = async function* (...texts: readonly string[]) {
     for (const text of texts) yield await Promise.resolve(Buffer.from(text));
@@ -116,7 +119,7 @@ test("lines over chunks; a long one comes alone, one that never ends is given up
   expect(seen).toEqual([2]);
 });
 
-test("text of an old code page is noticed, other bytes are not taken for it", () => {
+test("text in a legacy code page is detected, and other bytes are not mistaken for it", () => {
   const lines = [
     Buffer.from("größe"),
     Buffer.from("größe", "latin1"),

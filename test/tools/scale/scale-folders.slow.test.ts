@@ -36,12 +36,12 @@ describe("in a cluster", () => {
   });
   afterEach(() => stage.end());
 
-  test("a folder may go while its partitions have other replicas", async () => {
+  test("a log directory can be removed if its partitions have other replicas", async () => {
     await move("t", "/b");
     expect(await before("1-3=/a")).toBe("ready for the change: no node leaves");
   });
 
-  test("a folder with the only replica of a partition stays, until the commands of the refusal have moved it", async () => {
+  test("a log directory with a partition's only replica is kept until the suggested commands move it", async () => {
     await stage.create("single", 3, 1);
     await move("single", "/b");
     expect(await before("1-3=/a,/b")).toMatch(/^ready/);
@@ -59,6 +59,6 @@ describe("in a cluster", () => {
   });
 });
 
-test.each(["", "/a", "1=", "1=/a,", "1=/a;", "one=/a"])("--folders %j is refused", (text) => {
+test.each(["", "/a", "1=", "1=/a,", "1=/a;", "one=/a"])("--folders %j is rejected", (text) => {
   expect(() => wantedDirectories(text)).toThrow(/must be/);
 });

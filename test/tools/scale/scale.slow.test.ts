@@ -18,7 +18,7 @@ import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
 import { type Connection, type Network, NetworkFault } from "../../../src/platform/world/network.js";
 import { operated, plan, producer, shape } from "../../cli/operated.js";
 
-test("a cluster is absent only if every address says so", () => {
+test("a cluster counts as absent only if every address indicates that", () => {
   expect(presenceOf(["nameless", "nameless"])).toBe("absent");
   expect(presenceOf(["nameless", "refused"])).toBe("down");
   for (const silent of ["unresolved", "timed-out", "unreachable", "reset", null] as const)
@@ -36,7 +36,7 @@ const voter = (id: number, isAway = false) => ({
   caughtUpMsAgo: isAway ? 60_000 : 10,
 });
 
-test("a change continues where it replaces the missing node first, and nowhere else", () => {
+test("a rolling restart with a missing node is allowed only if it replaces that node first", () => {
   const combined = { voters: [0, 1, 2], brokers: [0, 1, 2] };
   const one = (away: number, more: Partial<Health> = {}): Health => ({
     problems: ["something"],
@@ -46,19 +46,21 @@ test("a change continues where it replaces the missing node first, and nowhere e
     ...more,
   });
   expect([0, 1, 2].map((away) => allowsRollingRestart(one(away), combined))).toEqual([false, false, true]);
-  expect(allowsRollingRestart(one(0), { voters: [1, 2], brokers: [1, 2] })).toBe(true); // it goes anyway
+  // node 0 is being removed anyway
+  expect(allowsRollingRestart(one(0), { voters: [1, 2], brokers: [1, 2] })).toBe(true);
   expect(allowsRollingRestart(one(2, { quorum: null }), combined)).toBe(true); // the brokers show which node is missing
   expect(allowsRollingRestart(one(2, { quorum: null }), { voters: [7], brokers: [0, 1, 2] })).toBe(false);
   expect(allowsRollingRestart(one(2, { unhealthy: [{ leader: 1, isr: [1, 2], replicas: [0, 1, 2] }] }), combined)).toBe(
     false,
-  ); // 0 is up and catches up
-  expect(allowsRollingRestart(one(2), { voters: [0, 1, 2], brokers: [0, 1, 2, 100] })).toBe(true); // 100 is still to come
+  ); // node 0 is up, but still catching up
+  // broker 100 has not been added yet
+  expect(allowsRollingRestart(one(2), { voters: [0, 1, 2], brokers: [0, 1, 2, 100] })).toBe(true);
   expect(
     allowsRollingRestart(one(2, { brokers: [well(0), well(1), down(2), well(100)] }), {
       voters: [0, 1, 2],
       brokers: [0, 1, 2, 100],
     }),
-  ).toBe(false); // another set is rolled at the same time
+  ).toBe(false); // another set of nodes is restarted at the same time
   expect(allowsRollingRestart({ ...one(9), brokers: [well(0), well(1), well(2)] }, combined)).toBe(false); // something is wrong, and no node is missing
   expect(allowsRollingRestart({ ...one(9), problems: [] }, combined)).toBe(true);
 });
@@ -82,7 +84,7 @@ const said = (result: Promise<{ readonly text: string }>) =>
     (error: unknown) => String(error),
   );
 
-test("four nodes become three, although the first try is cut off, and four again; only the leaving one is drained", async () => {
+test("scaling from four nodes to three and back survives an interruption, and drains only the leaving node", async () => {
   const topics = [
     { name: "t", partitions: 6, replicas: 2, configs: {} },
     { name: "single", partitions: 4, replicas: 1, configs: {} },
@@ -114,9 +116,10 @@ test("four nodes become three, although the first try is cut off, and four again
       expect((await scale(...here, "before", options([1, 2, 3, 4]))).text).toBe("ready for the change: no node leaves");
       run.cluster.node(4).start();
       expect(firstLine(await scale(...here, "after", options([1, 2, 3, 4])))).toBe("4 voters, 4 brokers");
-      expect((await shape(client)).cordoned).toEqual([]); // it was drained once, and is back
+      expect((await shape(client)).cordoned).toEqual([]); // node 4 was drained earlier, and is no longer cordoned
 
-      const started = { ...options([1, 2, 3, 4]), voters: [1, 2, 3], isSameRevision: true }; // `kubectl apply` has begun it already
+      // `kubectl apply` has already started the change
+      const started = { ...options([1, 2, 3, 4]), voters: [1, 2, 3], isSameRevision: true };
       expect((await scale(...here, "before", started)).text).toBe("ready for the change: voter 4 removed");
       expect(firstLine(await scale(...here, "after", options([1, 2, 3, 4])))).toBe("4 voters, 4 brokers");
     },
@@ -152,7 +155,7 @@ test("scale removes its own cordon, and keeps an operator's", async () => {
   });
 });
 
-test("a cluster that one more failure would stop refuses the change, with the reason; the node that is replaced first may be missing", async () => {
+test("a change is rejected if one more failure would stop the cluster, unless it replaces the missing node", async () => {
   await operated(
     plan(
       "scale degraded",
@@ -178,13 +181,15 @@ test("a cluster that one more failure would stop refuses the change, with the re
       expect(await said(scale(...here, "before", options(all, same)))).toBe(
         "this change affects no node: nothing to do",
       );
-      expect(firstLine(await scale(...here, "after", options(all)))).toBe("3 voters, 3 brokers"); // it was there before, so nothing is owed to it
+      // node 1 was already a member, so the hook does not wait for it
+      expect(firstLine(await scale(...here, "after", options(all)))).toBe("3 voters, 3 brokers");
       expect(world.clock.nowMs() - beganMs).toBeLessThan(10_000);
       expect(await said(scale(...here, "before", options([1, 2], { ...same, waitMs: 5_000 })))).toMatch(
         /t has 3 replicas|not healthy enough/,
       ); // node 3 was added by hand
       run.cluster.node(1).start();
-      expect(await said(scale(...here, "before", options(all)))).toContain("ready for the change"); // it waits until node 1 is back
+      // the hook waits until node 1 is back
+      expect(await said(scale(...here, "before", options(all)))).toContain("ready for the change");
 
       await stopped(3);
       const notes: string[] = [];
@@ -227,7 +232,7 @@ test("an interrupted restore does not prevent a change", async () => {
   });
 });
 
-test("without a cluster there is nothing to do; one whose only node restarts is there", async () => {
+test("without a cluster there is nothing to do, but a cluster whose only node restarts is present", async () => {
   await operated(plan("scale nobody", 1, { topics: [], clients: [] }, 90_000), async (client, world, run) => {
     const none = [{ host: "kontiki-nodes", port: BROKER_PORT }];
     expect(await scale(world, () => Promise.reject(new Error("not called")), none, "before", options([1]))).toEqual({
@@ -236,10 +241,11 @@ test("without a cluster there is nothing to do; one whose only node restarts is 
     });
     await createTopic(client, "t", { partitions: 3, replicas: 1, configs: [] });
     const node = run.cluster.node(1);
-    node.machine.crash(); // it is started again after a moment
+    node.machine.crash(); // the node restarts automatically after a moment
     expect(await lastingPresence(world, run.cluster.bootstrap)).toBe("there");
     node.machine.crash();
-    expect((await scale(...where(world, run), "after", options([1]))).text).toBe("1 voter, 1 broker"); // it began before any broker answered
+    // the hook starts before any broker responds
+    expect((await scale(...where(world, run), "after", options([1]))).text).toBe("1 voter, 1 broker");
     node.stop();
     await world.clock.sleep(10_000);
     expect(await said(scale(...where(world, run), "before", options([1])))).toBe(
@@ -250,7 +256,10 @@ test("without a cluster there is nothing to do; one whose only node restarts is 
   });
 });
 
-/** A sidecar that accepts every connection. If the node refuses, it closes the connection, or stays silent. */
+/**
+ * A sidecar that accepts every connection. If the node refuses the connection, the sidecar closes it, resets it or
+ * stays silent.
+ */
 function behindMesh({ network, clock, random }: SimWorld, then: "closes" | "resets" | "is silent") {
   const ignore = () => undefined;
   const onFinish = (callback: () => void) => void (then === "closes" && clock.after(50, callback));
@@ -273,7 +282,7 @@ test("behind a service mesh, a cluster is down only if all connections are close
     expect(await isQuorumDown(mesh, brokers, pods)).toBe(false);
     for (const id of [1, 2]) run.cluster.node(id).stop();
     await world.clock.sleep(15_000);
-    expect(await lastingPresence(mesh, shared, pods)).toBe("there"); // the shared name leads to a stopped node
+    expect(await lastingPresence(mesh, shared, pods)).toBe("there"); // the shared name resolves to a stopped node
     expect(await lastingPresence(mesh, shared, scaledDown)).toBe("there");
     expect(await isQuorumDown(mesh, brokers, pods)).toBe(true);
     expect(await isQuorumDown(mesh, brokers, scaledDown)).toBe(false);

@@ -1,4 +1,6 @@
-/** The commands as they are typed: with the cluster's registry, with one by its URL, and with none. */
+/**
+ * The commands as a user types them: with the cluster's registry, with a registry given by URL, and without a registry.
+ */
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -11,7 +13,7 @@ import { folderWith, record, SHOP } from "./stage.js";
 const VALUE = '{"id":9007199254740993,"price":{"cents":5}}';
 const FILE = "topics: {orders: {}}\nschemas: {orders-value: avro/order.avsc}\n";
 
-test("a file's schemas are in a test cluster with ACLs, and records go through them by either way", async () => {
+test("a file's schemas load into a test cluster with ACLs, and decode records with or without --registry", async () => {
   const path = folderWith({
     ...SHOP,
     "cluster.yaml": `${FILE}acls: [{allow: shop, topic: "*", operations: [all]}, {allow: shop, cluster: true, operations: [all]}]`,
@@ -74,7 +76,7 @@ test("without a registry a file with schemas changes nothing, and the error says
   await expect(kafka.partitions("orders")).rejects.toThrow();
 });
 
-test("a registry over TLS gets its login only once it is trusted, and no message has that login", async () => {
+test("a TLS registry gets credentials only once it is trusted, and no message contains them", async () => {
   const authority = Authority.create();
   const { key, chain } = authority.issue();
   const seen: string[] = [];
@@ -98,7 +100,7 @@ test("a registry over TLS gets its login only once it is trusted, and no message
   expect(seen).toEqual([`/api/subjects Basic ${btoa("a:secret")}`]);
 });
 
-test("a login comes from the URL or a variable, and a wrong URL is not quoted", () => {
+test("credentials come from the URL or a variable, and an invalid URL is not echoed", () => {
   const login = (url: string, environment = {}) => registryAddress(url, environment).authorization;
   expect(login("http://h", { KONTIKI_REGISTRY_LOGIN: "a:b:c" })).toBe(`Basic ${btoa("a:b:c")}`);
   expect(login("http://h", { KONTIKI_REGISTRY_TOKEN: "t\n" })).toBe("Bearer t");

@@ -19,7 +19,7 @@ describe("add and check", () => {
     ["avro/order.avsc", "shop.Money"],
     ["proto/shop/order.proto", "shop/money.proto"],
     ["json/order.json", "money.json"],
-  ] as const)("%s brings its import, and is the same schema however it is saved", async (file, imported) => {
+  ] as const)("%s includes its import, and is the same schema however it is saved", async (file, imported) => {
     const { registry, stage } = memoryRegistry();
     const added = await addSchema(registry, wanted(folderWith(SHOP)(file)));
     expect(added.data).toMatchObject({ version: 1, id: 2, added: true, imports: [{ subject: imported, id: 1 }] });
@@ -38,20 +38,23 @@ describe("add and check", () => {
     ["avro/order.avsc", "avro/amount.avsc", '"long"'],
     ["proto/shop/order.proto", "proto/shop/money.proto", "int64"],
     ["json/order.json", "json/money.json", '"integer"'],
-  ] as const)("a field that breaks in an import of %s is named, and nothing changes", async (file, imported, type) => {
-    const { registry, stage } = memoryRegistry();
-    await addSchema(registry, wanted(folderWith(SHOP)(file)));
-    const written = stage.records.length;
-    const changed = SHOP[imported].replace(type, type.replace(/\w+/, "string"));
-    const next = wanted(folderWith({ ...SHOP, [imported]: changed })(file));
-    const checked = await checkSchema(registry, next);
-    expect(checked).toMatchObject({ exitCode: 1, data: { compatible: false } });
-    expect(checked.text).toMatch(/\(BACKWARD\):\n {2}it cannot read version 1: .*cents/);
-    await expect(addSchema(registry, next)).rejects.toThrow(/cents[^]*nothing was changed/);
-    expect(stage.records).toHaveLength(written);
-  });
+  ] as const)(
+    "an incompatible field in an import of %s is reported, and nothing changes",
+    async (file, imported, type) => {
+      const { registry, stage } = memoryRegistry();
+      await addSchema(registry, wanted(folderWith(SHOP)(file)));
+      const written = stage.records.length;
+      const changed = SHOP[imported].replace(type, type.replace(/\w+/, "string"));
+      const next = wanted(folderWith({ ...SHOP, [imported]: changed })(file));
+      const checked = await checkSchema(registry, next);
+      expect(checked).toMatchObject({ exitCode: 1, data: { compatible: false } });
+      expect(checked.text).toMatch(/\(BACKWARD\):\n {2}it cannot read version 1: .*cents/);
+      await expect(addSchema(registry, next)).rejects.toThrow(/cents[^]*nothing was changed/);
+      expect(stage.records).toHaveLength(written);
+    },
+  );
 
-  test("each level gives the verdict that the registry gives to a registration", async () => {
+  test("each compatibility level gives the same result as a registration in the registry", async () => {
     const shapes = [{}, { a: "int" }, { a: "long" }, { a: "int", b: "int" }].map((fields) => record("R", fields));
     const path = folderWith(Object.fromEntries(shapes.map((text, i) => [`${i}.avsc`, text])));
     const verdicts = new Set<boolean>();
@@ -91,7 +94,7 @@ describe("add and check", () => {
     expect(data).toMatchObject({ added: true, imports: subjects.map((subject) => ({ subject })) });
   });
 
-  test("invalid names are accepted where the registry accepts them, and no setting is removed with the level", async () => {
+  test("invalid names are accepted if the registry accepts them, and a level reset removes no other setting", async () => {
     const { registry, stage } = memoryRegistry();
     const add = (type: string, more = {}) =>
       addSchema(registry, wanted(folderWith({ "a.avsc": record("pg-prod.R", { a: type }) })("a.avsc"), more));
@@ -105,7 +108,7 @@ describe("add and check", () => {
     expect((await add("long")).data).toMatchObject({ version: 2 });
   });
 
-  test("the verdict of a registry with other rules counts", async () => {
+  test("if a registry has different compatibility rules, its result takes precedence", async () => {
     const { registry } = memoryRegistry();
     await registry.register("orders-value", avro('"int"'));
     const refusal = { status: 200, body: '{"is_compatible":false,"messages":["a rule","{oldSchema: 1}"]}' };
@@ -117,7 +120,7 @@ describe("add and check", () => {
     expect(checked).toMatchObject({ exitCode: 1, text: expect.stringMatching(/:\n {2}a rule$/) as string });
   });
 
-  test("an import that no file has needs a reference, which must exist", async () => {
+  test("an import that no file provides needs a reference, which must exist", async () => {
     const { registry } = memoryRegistry();
     const file = folderWith({ "order.json": ORDER })("order.json");
     const references = [{ name: "shop.Money", subject: "money", version: null }];
@@ -132,7 +135,7 @@ describe("add and check", () => {
     });
   });
 
-  test("files that cannot be registered are refused before a registry is asked", () => {
+  test("files that cannot be registered are rejected before any request to a registry", () => {
     const circle = { "a.proto": 'import "b.proto";', "b.proto": 'import "a.proto";' };
     const path = folderWith({ ...circle, "o.avsc": ORDER, "m1.avsc": MONEY, "m2.avsc": MONEY, "o.txt": "" });
     expect(() => wanted(path("a.proto"))).toThrow(/circular imports: .*a.proto -> .*b.proto -> .*a.proto$/);
@@ -142,7 +145,7 @@ describe("add and check", () => {
   });
 });
 
-test("a deletion asks, spares what is imported or new, and is for good only if that is said", async () => {
+test("a deletion prompts, spares imported or new schemas, and is permanent only on request", async () => {
   const { registry } = memoryRegistry();
   await addSchema(registry, wanted(folderWith(SHOP)("avro/order.avsc"), { level: "NONE" }));
   expect((await listSubjects(registry)).text.split("\n")).toEqual([
@@ -239,13 +242,13 @@ describe("schemas in a cluster's file", () => {
     expect(notes).toEqual([expect.stringMatching(/rules of cards-value are not exported/)]);
   });
 
-  test("that end with .json are not read as descriptions in a folder", () => {
+  test("that end with .json are not read as cluster files in a directory", () => {
     const files = { "order.json": SHOP["json/order.json"], "money.json": SHOP["json/money.json"], "x.avsc": MONEY };
     const loaded = loadClusterFiles([folderWith({ ...files, "shop.yaml": "schemas: {o-value: order.json}" })("")]);
     expect(loaded).toMatchObject({ problems: [], unread: [], subjects: [{ subject: "money.json" }, { line: 1 }] });
   });
 
-  test("are refused with their line: a break, a mode, and a cluster without a registry", async () => {
+  test("are rejected with their line for an incompatibility, a mode, or a cluster without a registry", async () => {
     const { registry, stage } = memoryRegistry();
     await registry.register("a", avro('"string"'));
     await stage.call("PUT /mode/b", { mode: "READONLY" });
@@ -265,7 +268,7 @@ describe("schemas in a cluster's file", () => {
     ["a: {type: avro, schema: {type: int}}", "put it in single quotes"],
     ["a: {file: x.avsc, references: [{name: m, subject: m, version: 0}]}", "positive integer"],
     ["a: {compatibility: FULL}\n---\nschemas:\n  a: {compatibility: NONE}", "use the same value in both"],
-  ])("have their mistakes named: %s", (entry, message) => {
+  ])("have their mistakes reported: %s", (entry, message) => {
     const { problems } = loadClusterFile("f.yaml", { bytes: Buffer.from(`schemas:\n  ${entry}`) });
     expect(problems.map((problem) => problem.message)).toEqual([expect.stringContaining(message)]);
   });

@@ -54,7 +54,7 @@ async function shop(file = "avro/order.avsc") {
 }
 
 test.each(["avro/order.avsc", "proto/shop/order.proto", "json/order.json"])(
-  "a long keeps its digits through %s, and a field that does not fit is named",
+  "a long keeps its digits through %s, and a mismatching field is reported",
   async (file) => {
     const { write, print } = await shop(file);
     const record = write(`paris\t${VALUE}`);
@@ -71,7 +71,7 @@ test.each(["avro/order.avsc", "proto/shop/order.proto", "json/order.json"])(
   },
 );
 
-test("what scripts take byte for byte stays as it is", async () => {
+test("output formats for scripts keep the raw bytes", async () => {
   const { write, print } = await shop();
   const record = write(VALUE) ?? expect.fail();
   const bytes = Buffer.from(record.value ?? []);
@@ -86,7 +86,7 @@ test("what scripts take byte for byte stays as it is", async () => {
   expect(await print(number, { json: true })).toEqual(await print(number, { json: true, decode: false }));
 });
 
-test("a tombstone stays one, a blank line is none, and an old id in a header goes", async () => {
+test("a tombstone is preserved, a blank line is skipped, and an old schema id header is dropped", async () => {
   const { write } = await shop();
   expect(write("paris\t", { nulls: { emptyValue: true, marker: null } })).toMatchObject({ value: null });
   expect(write(" ")).toBeNull();
@@ -105,7 +105,7 @@ test("dead letters get the fields of consume --json", async () => {
   expect(await decodeLetters(registry, STILL, { letters: [letter(Buffer.from("text"))] })).toBeNull();
 });
 
-test("the decoder asks once for an id, and again for an unknown one after a while", async () => {
+test("the decoder fetches an id once, and retries an unknown id after a while", async () => {
   const { registry, calls } = memoryRegistry();
   let nowMs = 0;
   const decoder = new RecordDecoder(registry, { nowMs: () => nowMs });
@@ -133,7 +133,7 @@ test.each([
   [() => Promise.reject(new Error("it is down")), { cause: "unavailable" }],
   [() => Promise.resolve({ status: 404, body: "<html>" }), { cause: "unavailable" }],
   [() => Promise.resolve({ status: 200, body: "[]" }), { cause: "unavailable" }],
-])("a registry that is missing or broken is asked once, and no record throws: %#", async (answer, result) => {
+])("a missing or broken registry is queried once, and no record throws: %#", async (answer, result) => {
   let calls = 0;
   const decoder = new RecordDecoder(new RegistryClient({ name: "it", call: () => (calls++, answer()) }), STILL);
   for (const id of [1, 2, 3]) expect(await decoder.decode("value", framed(id), [])).toMatchObject(result);

@@ -1,4 +1,4 @@
-/** Records do not get into a cluster unnoticed whose registry has other schemas under their ids. */
+/** Records are never silently written to a cluster whose registry has different schemas under their ids. */
 import { expect, test } from "vitest";
 import type { TestCluster } from "../../../src/testing.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";
@@ -11,7 +11,7 @@ async function register({ registry }: TestCluster, subject: string, schema: stri
   expect((await fetch(`${registry}/subjects/${subject}/versions`, post)).status).toBe(200);
 }
 
-test("a restore and a copy say that ids clash, their advice works, and --topic notes the schemas", async () => {
+test("a restore and a copy report id conflicts, their advice works, and --topic notes the schemas", async () => {
   const { source, store } = await stage({ schemas: true });
   const target = await emptyCluster({ schemas: true });
   await register(source, "orders-value", '"string"');
@@ -36,11 +36,11 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
     expect(text).toContain(otherIds);
     expect(text).not.toMatch(/_schemas-restored|restores only|a newly created topic/);
   }
-  // The ids of the cluster that was backed up still hold.
+  // The ids are still valid in the cluster that was backed up.
   expect(await messageOf(restored(source, store))).not.toMatch(/different schema|_schemas-restored/);
 
   await register(target, "orders-value", '"string"');
-  // The rejected copies have not created it.
+  // The rejected copies have not created the topic.
   expect(await typed("kontiki topics create orders", target)).toMatchObject({ code: 0 });
   const [read, write] = (refusal.match(/kontiki \w+ TOPIC[^"]*/g) ?? []).map((one) => one.replace("TOPIC", "orders"));
   expect(await typed(`${read} --bootstrap ${source.bootstrap.join()} | ${write}`, target)).toMatchObject({ code: 0 });
@@ -74,7 +74,7 @@ test("a copy stops before a _schemas that the target's registry cannot serve, un
   expect(withoutRegistry.warnings.join()).toMatch(findings);
 });
 
-test("a restore lists the schemas that are not served, and takes one topic next to a restored registry", async () => {
+test("a restore lists the schemas that are not served, and accepts one topic next to a restored registry", async () => {
   const { source, store } = await stage({ schemas: true });
   await register(source, "orders-value", '"string"');
   const key = JSON.stringify({ keytype: "SCHEMA", subject: ":.eu:stock-value", version: 1 });

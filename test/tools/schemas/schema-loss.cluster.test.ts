@@ -79,7 +79,8 @@ test("retention and emptying need consent, however young the schemas are, and fr
       { removeConfig: ["cleanup.policy"] },
     ])
       await expect(alterAfterAsking(client, topic, change, YES)).rejects.toThrow(LOSS);
-    await alterAfterAsking(client, topic, { config: [["retention.ms", "1h"]] }, YES); // it is compacted
+    // allowed, because the topic is compacted
+    await alterAfterAsking(client, topic, { config: [["retention.ms", "1h"]] }, YES);
     await alterAfterAsking(client, topic, { removeConfig: ["retention.ms"] }, YES);
     expect(await previewConfigure(client, { topic, name: "cleanup.policy", value: "delete" })).toMatchObject(ASKED);
 

@@ -1,4 +1,4 @@
-/** A registry in memory behind a RegistryClient, and a folder of schemas. */
+/** An in-memory registry behind a RegistryClient, and a directory of schemas. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -15,7 +15,7 @@ export function memoryRegistry() {
   return { stage, calls, registry: new RegistryClient({ name: "the registry", call: answer }) };
 }
 
-/** @returns the path of a name in it */
+/** @returns a function from a file name to its path in the directory */
 export function folderWith(files: { readonly [name: string]: string | Uint8Array }): (name: string) => string {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-schemas-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -39,7 +39,7 @@ export const avro = (text: string) => ({ type: "AVRO", text, references: [] }) a
 export const MONEY = record("Money", { cents: "long" });
 export const ORDER = record("Order", { id: "long", price: "Money" });
 
-/** For each type an order that imports a price, in files as their tools lay them out. */
+/** For each schema type, an order that imports a price, in the file layout that the type's tools use. */
 export const SHOP = {
   "avro/order.avsc": ORDER,
   "avro/amount.avsc": MONEY,

@@ -1,4 +1,4 @@
-/** `kontiki takeover` and a start that takes over, as processes on real disks. */
+/** `kontiki takeover`, and a node start that performs a takeover, as processes on real disks. */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -58,7 +58,7 @@ log.dirs=${data.replaceAll("\\", "/")}\nlog.retention.hours=-1\nkontiki.http.lis
   return { data, http, config: ["--config", `${data}.properties`], bootstrap: ["--bootstrap", `127.0.0.1:${client}`] };
 }
 
-test("a start takes over without loading any of it, and an undo says what was written since", async () => {
+test("a start takes over without loading the takeover code, and an undo reports what was written since", async () => {
   const { data, config, bootstrap } = await stoppedKafka("one", [1]);
   const node = kontiki(["node", ...config]);
   await until(30_000, "the node is ready", () => node.said.includes("node-ready") || node.child.exitCode !== null);
@@ -86,7 +86,7 @@ test("a start takes over without loading any of it, and an undo says what was wr
   );
 });
 
-test("while it waits for another node, probes are answered and a signal ends it", async () => {
+test("while a takeover waits for another node, it answers probes and stops on a signal", async () => {
   const { data, http, config } = await stoppedKafka("two", [1, 2]);
   const node = kontiki(["node", ...config]);
   await until(30_000, "it waits", () => node.said.includes("waiting") || node.child.exitCode !== null);

@@ -1,4 +1,6 @@
-/** Kafka's settings, as they are shipped and as people have them, become a takeover's and then the node's. */
+/**
+ * Kafka's settings, both as shipped and as customized, are converted to the takeover's settings and then to the node's.
+ */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -34,7 +36,7 @@ function write(path: string, text: string): string {
 
 let sites = 0;
 
-/** `@` in the settings stands for the site's folder; Kafka's is `@/data`. */
+/** `@` in the settings stands for the site's directory. Kafka's log directory is `@/data`. */
 function site(meta: string | null, settings: string, environment: Record<string, string> = {}) {
   const at = `${root}/${sites++}`;
   const save = (text: string) => write(`${at}/server.properties`, text.replaceAll("@/", `${at}/`));
@@ -92,7 +94,7 @@ sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
 `;
 
-test("a broker that was migrated is one of KRaft, although its meta.properties is that of ZooKeeper", async () => {
+test("a migrated broker counts as KRaft, although its meta.properties has the ZooKeeper format", async () => {
   const origin = async (settings: string) => {
     const { at, source } = site(onZooKeeper(1), settings);
     mkdirSync(`${at}/data/__cluster_metadata-0`);
@@ -114,7 +116,7 @@ describe("a broker on ZooKeeper", () => {
     expect(notes).toEqual([]);
   });
 
-  test("takes a port that neither its settings nor another program has", async () => {
+  test("chooses a port that neither its settings nor another program uses", async () => {
     const settings = `${ZOOKEEPER}listeners=PLAINTEXT://:9777\nkontiki.http.listener=:12777\n`;
     const first = (await prepare(site(onZooKeeper(1), settings).source)).config.controllerListener?.port;
     expect(first).toBeGreaterThan(12_777);
@@ -124,11 +126,14 @@ describe("a broker on ZooKeeper", () => {
     expect(second.config.controllerListener?.port).toBeGreaterThan(first ?? 0);
   });
 
-  test.each(["", "broker.id=-1\nreserved.broker.max.id=1000\n"])("has the id of its folder with %j", async (id) => {
-    expect((await takenOver(onZooKeeper(1001), ZOOKEEPER + id)).config.nodeId).toBe(1001);
-  });
+  test.each(["", "broker.id=-1\nreserved.broker.max.id=1000\n"])(
+    "takes its id from its log directory with %j",
+    async (id) => {
+      expect((await takenOver(onZooKeeper(1001), ZOOKEEPER + id)).config.nodeId).toBe(1001);
+    },
+  );
 
-  test("keeps the addresses and limits of settings that are gone", async () => {
+  test("keeps the addresses and limits from settings that Kafka has removed", async () => {
     const old = `host.name=10.0.0.1\nport=9192\nadvertised.host.name=kafka\nlog.message.timestamp.difference.max.ms=5
 log.message.format.version=2.8\ninter.broker.protocol.version=2.8\nzookeeper.set.acl=true
 authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\nlog.dir=@/data\nzookeeper.connect=zk:2181\n`;
@@ -161,14 +166,14 @@ listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n`;
     expect(setup.isQuorumAssumed).toBeUndefined();
   });
 
-  test("that is a Kontiki loses its coordinator's settings", async () => {
+  test("that runs Kontiki loses its coordination settings", async () => {
     const own = "version=1\ncluster.id=c\nnode.id=1\n";
     const { setup } = await takenOver(own, `${ZOOKEEPER}broker.id=1\nkontiki.coordination=zookeeper\n`);
     expect(setup).toMatchObject({ origin: "kontiki-zookeeper", roles: { controller: true } });
   });
 });
 
-describe("a node of KRaft", () => {
+describe("a KRaft node", () => {
   test.each([VOTER, "controller.quorum.bootstrap.servers=localhost:9093\n"])(
     "needs no overlay with %j",
     async (line) => {
@@ -177,7 +182,7 @@ describe("a node of KRaft", () => {
     },
   );
 
-  test("has a folder of ours in each of Kafka's", async () => {
+  test("gets a Kontiki directory inside each of Kafka's log directories", async () => {
     const more = "log.dirs=@/data,@/more\nmetadata.log.dir=@/meta\ncordoned.log.dirs=@/more\n";
     const { at, config } = await takenOver(onKraft(1), KRAFT + VOTER + more);
     expect(config.dataDirectories).toEqual([join(at, "data/kontiki"), join(at, "more/kontiki")]);
@@ -185,7 +190,7 @@ describe("a node of KRaft", () => {
   });
 });
 
-describe("what is refused before anything is written", () => {
+describe("what is rejected before anything is written", () => {
   test.each([
     ["another node's folder", onZooKeeper(2), `${ZOOKEEPER}broker.id=1`, "", /belongs to node 2/],
     ["an empty folder", null, SHIPPED_2_8, "", /nothing to take over in .*data/],
@@ -234,7 +239,7 @@ kontiki.controller.accepts=PLAINTEXT`;
   });
 });
 
-describe("beside Kafka's folder, with settings of its own", () => {
+describe("next to Kafka's log directory, with separate settings", () => {
   const OWN = `${KRAFT + VOTER}log.dirs=@/node\nkontiki.takeover.from=@/data\nkontiki.takeover.settings=@/kafka.properties\n`;
   const bitnami = (client: string) => `listeners=CLIENT://:9092,INTERNAL://:9094,CONTROLLER://:9093
 advertised.listeners=CLIENT://advertised-address-placeholder:9092
@@ -246,7 +251,7 @@ log.dir=/bitnami/kafka/data\nlog.retention.hours=-1\n`;
     ["PLAINTEXT", []],
     ["SASL_PLAINTEXT", [{ code: "weaker-listener" }]],
     ["SSL", [{ code: "weaker-listener" }]],
-  ])("an open listener in the place of Kafka's with %s", async (protocol, expected) => {
+  ])("an open listener replaces a Kafka listener that used %s", async (protocol, expected) => {
     const { at, source } = site(onKraft(1), OWN);
     write(`${at}/kafka.properties`, bitnami(protocol));
     const { setup, refusals } = await prepare(source);
@@ -259,11 +264,14 @@ log.dir=/bitnami/kafka/data\nlog.retention.hours=-1\n`;
     [null, "false", true],
     [null, "true", false],
     [onKraft(1), "false", false],
-  ])("a node has come later if Kafka has no folder there and it founds nothing (%#)", async (meta, found, is) => {
-    const { at, source } = site(meta, `${OWN}kontiki.quorum.found=${found}`);
-    write(`${at}/kafka.properties`, bitnami("PLAINTEXT"));
-    expect(await inWorld((world) => cameLater(world, source))).toBe(is);
-  });
+  ])(
+    "a node counts as added later if it has no Kafka directory and does not bootstrap (%#)",
+    async (meta, found, is) => {
+      const { at, source } = site(meta, `${OWN}kontiki.quorum.found=${found}`);
+      write(`${at}/kafka.properties`, bitnami("PLAINTEXT"));
+      expect(await inWorld((world) => cameLater(world, source))).toBe(is);
+    },
+  );
 });
 
 test.each([
@@ -287,7 +295,7 @@ test.each([
 });
 
 describe("a start after the takeover", () => {
-  test("obeys what the user has set since", async () => {
+  test("applies the settings that the user has changed since", async () => {
     const { at, save, node } = await takenOver(onZooKeeper(0), SHIPPED_2_8);
     save(`${SHIPPED_2_8}log.dirs=@/data,@/new\nlisteners=OUT://:9192\nlistener.security.protocol.map=OUT:PLAINTEXT`);
     expect(node().dataDirectories).toEqual([join(at, "data/kontiki"), join(at, "new")]);
@@ -299,7 +307,7 @@ describe("a start after the takeover", () => {
     expect(node).toThrow(/every client that reaches the listener CONTROLLER/);
   });
 
-  test("finds its folder by our path too, and in a volume that is mounted elsewhere", async () => {
+  test("finds its directory by the Kontiki path too, and in a volume that is mounted elsewhere", async () => {
     const { at, save, node } = await takenOver(onZooKeeper(0), SHIPPED_2_8);
     save(`${SHIPPED_2_8}log.dirs=@/data/kontiki`);
     expect(node().dataDirectory).toBe(join(at, "data/kontiki"));
@@ -309,7 +317,7 @@ describe("a start after the takeover", () => {
     expect(node().dataDirectory).toBe(join(at, "copy/kontiki"));
   });
 
-  test("finds the others when the first disk has failed", async () => {
+  test("finds the other directories when the first disk has failed", async () => {
     const { at, node } = await takenOver(onKraft(1), `${KRAFT + VOTER}log.dirs=@/data,@/more`);
     rmSync(`${at}/data`, { recursive: true });
     expect(node().dataDirectories).toEqual([join(at, "data/kontiki"), join(at, "more/kontiki")]);
@@ -319,13 +327,13 @@ describe("a start after the takeover", () => {
     ["begun", /not complete: run "kontiki takeover" again/],
     ["built", /not complete: run "kontiki takeover" again/],
     ["undoing", /run "kontiki takeover undo" again/],
-  ] as const)("is refused in the state %s", async (state, message) => {
+  ] as const)("is rejected in the state %s", async (state, message) => {
     const { setup, node } = await takenOver(onKraft(1), KRAFT + VOTER);
     await record(setup, state);
     expect(() => checkDirectories(node())).toThrow(message);
   });
 
-  test("is refused when Kafka has run since, unless its files are being removed", async () => {
+  test("is rejected if Kafka has run since, unless Kafka's files are being removed", async () => {
     const { at, setup, node } = await takenOver(onKraft(1), KRAFT + VOTER);
     const marks = `${at}/data/replication-offset-checkpoint`;
     write(marks, "0\n2\na 0 5\nb 0 1\n");
@@ -339,19 +347,19 @@ describe("a start after the takeover", () => {
     checkDirectories(node());
   });
 
-  test.each(["", "null", '{"version":2}'])("is refused with the record %j", async (text) => {
+  test.each(["", "null", '{"version":2}'])("is rejected with the record %j", async (text) => {
     const { at, node } = await takenOver(onKraft(1), KRAFT + VOTER);
     write(`${at}/data/kontiki/takeover.json`, text);
     expect(node).toThrow(/takeover\.json (is corrupt|was written by a later version)/);
   });
 });
 
-test("a voter at the port of its broker is refused by the option's name", async () => {
+test("a voter at its broker's port is rejected, and the error names the option", async () => {
   const { source } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
   await expect(prepare(source, "1@a:9092,2@b:9092,3@c:9092")).rejects.toThrow(/port 9092.*--voters/);
 });
 
-test("a node with the settings of a Kafka on ZooKeeper names the takeover", () => {
+test("a node with the settings of a ZooKeeper-based Kafka suggests the takeover command", () => {
   const { node } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
   expect(node).toThrow('run "kontiki takeover" with the settings unchanged');
 });
@@ -363,7 +371,7 @@ describe("settings that Kafka ignored", () => {
   const advertised = async (meta: string, settings: string) =>
     (await takenOver(meta, settings)).config.listeners[0]?.advertised.port;
 
-  test("an address of Kafka 2 is not revived, and must be confirmed if the version is unknown", async () => {
+  test("a Kafka 2 address setting stays ignored, and must be confirmed if the version is unknown", async () => {
     expect(await advertised(onKraft(1), KRAFT + VOTER + LEFTOVER)).toBe(9092);
     const unknown = `${ZOOKEEPER + LEFTOVER}listeners=PLAINTEXT://:9092\n`;
     expect(await advertised(onZooKeeper(1), `${unknown}inter.broker.protocol.version=3.0`)).toBe(9092);

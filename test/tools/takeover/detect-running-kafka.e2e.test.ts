@@ -1,4 +1,4 @@
-/** Trap 8: neither program sees the other's lock. The lock here is a real one of fcntl, as Java takes it. */
+/** Trap 8: neither Kafka nor Kontiki sees the other's lock. These tests use a real fcntl lock, as Java does. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
@@ -31,7 +31,7 @@ afterEach(() => making.end());
 const places = () => ({ folders: [{ from, into: `${from}/kontiki` }], metadata: { from, into: `${from}/kontiki` } });
 const leaveLock = () => fs.writeFileSync(`${from}/.lock`, "");
 
-/** @param meanwhile takes the place of the second for which the files are watched */
+/** @param meanwhile runs instead of the one-second wait during which the files are watched */
 function look({ port = 0, disk = host.disk, meanwhile = () => {} } = {}) {
   const clock = override(host.clock, { sleep: async () => meanwhile() });
   const kafkaSettings = { listeners: `PLAINTEXT://127.0.0.1:${port}` };
@@ -44,7 +44,7 @@ const refused = (sign: RegExp) => ({
 });
 const STOPPED = { refusals: [], notes: [] };
 
-describe("trap 8: a Kafka that still runs is refused", () => {
+describe("trap 8: a running Kafka is detected and rejected", () => {
   test.runIf(process.platform === "linux")("by its lock, until its process is killed", async () => {
     leaveLock();
     const koffi = require.resolve("koffi");
@@ -65,7 +65,7 @@ describe("trap 8: a Kafka that still runs is refused", () => {
     expect(fs.statSync(`${from}/.lock`)).toMatchObject({ mtimeMs: before.mtimeMs, ctimeMs: before.ctimeMs, size: 0 });
   });
 
-  test.runIf(process.platform === "linux")("by the lock of a Kontiki, which is a socket", async () => {
+  test.runIf(process.platform === "linux")("by Kontiki's lock, which is a socket", async () => {
     const lock = await host.disk.lock(`${from}/.lock`);
     expect(await look()).toEqual(refused(/holds the lock/));
     await lock?.release();
@@ -80,21 +80,21 @@ describe("trap 8: a Kafka that still runs is refused", () => {
     expect(fs.readdirSync(from)).toEqual(["orders-0"]);
   });
 
-  test("by files that change, where its lock is not passed on", async () => {
+  test("by changing files, if its lock is not visible", async () => {
     leaveLock();
     const meanwhile = () => fs.appendFileSync(`${from}/orders-0/00000000000000000000.log`, "another");
     expect(await look({ meanwhile })).toEqual(refused(/are still changing/));
   });
 });
 
-test("a system that cannot see the lock says so, if Kafka has left one behind", async () => {
+test("a system that cannot check the lock prints a note if Kafka has left a lock file", async () => {
   const disk = override(host.disk, { isLocked: async () => null });
   expect(await look({ disk })).toEqual(STOPPED);
   leaveLock();
   expect(await look({ disk })).toEqual({ refusals: [], notes: [expect.stringMatching(/cannot tell whether/)] });
 });
 
-test("the stamp of Kafka's files changes with them, and not with what a takeover adds", async () => {
+test("the fingerprint of Kafka's files changes with them, but not with files that a takeover adds", async () => {
   const before = await filesStamp(host.disk, places());
   fs.mkdirSync(`${from}/kontiki/orders-0`, { recursive: true });
   fs.linkSync(`${from}/orders-0/00000000000000000000.log`, `${from}/kontiki/orders-0/00000000000000000000.log`);

@@ -18,7 +18,7 @@ type Ending = (world: World, source: Source, options: EndingOptions) => Promise<
 interface Way {
   readonly id?: number;
   readonly acceptLoss?: readonly string[];
-  /** They override the node's. */
+  /** Overrides of the node's settings. */
   readonly settings?: Readonly<Record<string, string>>;
   readonly answer?: boolean | null;
   readonly crash?: { readonly call: number; readonly how: "kill" | "power" };
@@ -27,7 +27,10 @@ interface Way {
 
 let processes = 0;
 
-/** Runs it in a process of its own. The result is null after a crash, and a list has the codes of refusals. */
+/**
+ * Runs `undo` or `finish` in its own process. The result is null after a crash, or a list of error codes after a
+ * rejection.
+ */
 export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
   const { id = 1, answer = true, crash, meanwhile, acceptLoss } = way;
   const settings = new Settings(new Map(Object.entries({ ...stage.options(id).nodeSettings, ...way.settings })));
@@ -67,7 +70,7 @@ export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
 export const filesOf = (stage: TakeoverStage) => stage.machine(1).disk.image().files;
 export const kafkaPaths = (stage: TakeoverStage) =>
   filesOf(stage).flatMap(({ path }) => (path.includes("/kontiki") ? [] : path));
-/** A folder of `log.dirs` that is ours may be a mount point, and stays. */
+/** Kontiki's own `log.dirs` directories may be mount points, so they are allowed to remain. */
 const leftOfOurs = (stage: TakeoverStage) => stage.ownPaths(1).filter((path) => !/\/kontiki\d$/.test(path));
 
 export function stateOf(stage: TakeoverStage): string | null {
@@ -75,7 +78,7 @@ export function stateOf(stage: TakeoverStage): string | null {
   return file === undefined ? null : parseTakenOver(Buffer.from(file.bytes).toString(), "").state;
 }
 
-/** Node 1 is taken over, and serves. */
+/** Runs `play` after node 1 has been taken over and is serving. */
 export const served = (shape: Shape, play: (stage: TakeoverStage) => Promise<void>) =>
   onStage(shape, async (stage) => {
     await stage.takeOver();
@@ -84,7 +87,7 @@ export const served = (shape: Shape, play: (stage: TakeoverStage) => Promise<voi
     await play(stage);
   });
 
-/** Each crash begins with the same disk. */
+/** Crashes the command at every `step`th call, each time starting from the same disk image. */
 async function atEachCall(stage: TakeoverStage, ending: Ending, step: number, check: () => void) {
   const machine = stage.machine(1);
   machine.powerLoss();
@@ -97,7 +100,7 @@ async function atEachCall(stage: TakeoverStage, ending: Ending, step: number, ch
       for (const { path, bytes } of image.files) machine.disk.replaceFile(path, bytes);
       await run(stage, ending, { crash: { call, how } });
       const state = stateOf(stage);
-      // Nothing is removed while a node would start, or an undo be allowed.
+      // Nothing is removed as long as a node could still start or an undo is still allowed.
       if (state === "done")
         expect(filesOf(stage).map(({ path }) => path)).toEqual(
           expect.arrayContaining(image.files.map(({ path }) => path)),
@@ -109,9 +112,9 @@ async function atEachCall(stage: TakeoverStage, ending: Ending, step: number, ch
   }
 }
 
-/** Declares the tests with crashes. @param step 1: at every call */
+/** Declares the crash tests. @param step the distance between crash points; 1 crashes at every call */
 export function crashTests(shape: Shape, step: number): void {
-  test("an undo that crashes anywhere is continued, and leaves Kafka's files alone and nothing else", () =>
+  test("an undo resumes after a crash at any point, and leaves only Kafka's unchanged files", () =>
     served(shape, (stage) =>
       atEachCall(stage, undoTakeover, step, () => {
         expect(leftOfOurs(stage)).toEqual([]);
@@ -119,7 +122,7 @@ export function crashTests(shape: Shape, step: number): void {
       }),
     ));
 
-  test("a finish that crashes anywhere is continued, and removes all of Kafka's files and none of ours", () =>
+  test("a finish resumes after a crash at any point, and removes all of Kafka's files and none of ours", () =>
     served(shape, async (stage) => {
       stage.machine(1).powerLoss();
       const ours = filesOf(stage).flatMap(({ path }) => (path.includes("/kontiki") ? path : []));
@@ -130,7 +133,7 @@ export function crashTests(shape: Shape, step: number): void {
       });
     }));
 
-  test("an undo clears a takeover that has crashed anywhere", async () => {
+  test("an undo cleans up a takeover that crashed at any point", async () => {
     let calls = 0;
     await onStage(shape, async (stage) => {
       const whole = stage.run(1);

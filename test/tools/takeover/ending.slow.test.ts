@@ -1,4 +1,4 @@
-/** `undo` and `finish`. With KONTIKI_TAKEOVER_CRASHES=all there is a crash at each of their steps, and not at a sample. */
+/** `undo` and `finish`. With KONTIKI_TAKEOVER_CRASHES=all they crash at every step instead of at a sample of steps. */
 import { describe, expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -18,11 +18,11 @@ const write = (stage: TakeoverStage, path: string, content: string | Uint8Array,
 
 const STEP = process.env["KONTIKI_TAKEOVER_CRASHES"] === "all" ? 1 : 47;
 
-describe("with our folders inside Kafka's", { timeout: 300_000 }, () => crashTests(ONE, STEP));
-describe("with our folders beside Kafka's", { timeout: 300_000 }, () => crashTests(BESIDE, STEP));
+describe("with Kontiki's directories inside Kafka's", { timeout: 300_000 }, () => crashTests(ONE, STEP));
+describe("with Kontiki's directories next to Kafka's", { timeout: 300_000 }, () => crashTests(BESIDE, STEP));
 
 describe("undo", () => {
-  test("removes nothing while the node runs, in a dry run, or without a yes", () =>
+  test("removes nothing while the node runs, in a dry run, or without confirmation", () =>
     served(ONE, async (stage) => {
       expect((await run(stage, undoTakeover)).result).toEqual(["in-use"]);
       stage.machine(1).crash();
@@ -37,7 +37,7 @@ describe("undo", () => {
     ["the last segment", SEGMENT.replace("0.log", "2.log")],
     ["the metadata", `${FIRST}/__cluster_metadata-0`],
     ["meta.properties", `${DATA}/kafka1/meta.properties`],
-  ])("is refused if Kafka has lost %s", (_, path) =>
+  ])("is rejected if Kafka has lost %s", (_, path) =>
     onStage(ONE, async (stage) => {
       await stage.takeOver();
       await run(stage, ({ disk }) => (/\.\w+$/.test(path) ? disk.unlink(path) : disk.removeTree(path)));
@@ -46,7 +46,7 @@ describe("undo", () => {
     }),
   );
 
-  test("is refused if Kafka's logs were removed together with their checkpoints", () =>
+  test("is rejected if Kafka's logs were removed together with their checkpoints", () =>
     onStage(ONE, async (stage) => {
       await stage.takeOver();
       await run(stage, async ({ disk }) => {
@@ -56,7 +56,7 @@ describe("undo", () => {
       expect((await run(stage, undoTakeover)).result).toEqual(["kafka-incomplete"]);
     }));
 
-  test("clears a controller that took part without any of Kafka's files", () =>
+  test("cleans up a controller that took part without any of Kafka's files", () =>
     onStage({ ...APART, isBeside: false }, async (stage) => {
       stage.wipe(1);
       await stage.takeOver();
@@ -64,7 +64,7 @@ describe("undo", () => {
       expect(stage.ownPaths(1)).toEqual([]);
     }));
 
-  test("gives the folders to a Kafka that has run again", () =>
+  test("succeeds even if Kafka has run again since the takeover", () =>
     onStage(BESIDE, async (stage) => {
       await stage.takeOver();
       stage.runKafkaAgain();
@@ -109,7 +109,7 @@ describe("undo", () => {
       expect(Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString()).toBe(starts);
     }));
 
-  test("keeps a finish out while it asks", () =>
+  test("blocks a finish while it waits for confirmation", () =>
     served(ONE, async (stage) => {
       stage.machine(1).crash();
       const meanwhile = async () => expect((await run(stage, finishTakeover)).result).toEqual(["in-use"]);
@@ -117,7 +117,7 @@ describe("undo", () => {
       stage.expectKafkaUnchanged();
     }));
 
-  test("leaves a folder of that name which no takeover has made", () =>
+  test("keeps a directory of the same name that no takeover created", () =>
     onStage(ONE, async (stage) => {
       stage.machine(1).disk.replaceFile(`${ourDirectoryIn(FIRST)}/notes`, Buffer.from("mine"));
       expect((await run(stage, undoTakeover)).result).toEqual(["no-record"]);
@@ -133,7 +133,7 @@ describe("finish", () => {
       stage.expectKafkaUnchanged();
     }));
 
-  test("works beside the running node, names what it does not know, and ends the way back", () =>
+  test("works while the node runs, reports unknown files, and makes a rollback impossible", () =>
     served(ONE, async (stage) => {
       const stray = `${FIRST}/old-0.${"a".repeat(32)}-stray`;
       const unknown = [`${FIRST}/backup-1/notes`, `${SEGMENT}.bak`, `${FIRST}/server.log`];
@@ -157,7 +157,7 @@ describe("finish", () => {
       expect((await run(stage, undoTakeover)).result).toEqual(["finished"]);
     }));
 
-  test("says that a Kafka which has run again loses its records", () =>
+  test("warns that records are lost if Kafka has run again", () =>
     served(BESIDE, async (stage) => {
       stage.runKafkaAgain();
       expect((await run(stage, finishTakeover)).result).toEqual(["kafka-ran"]);
@@ -168,7 +168,7 @@ describe("finish", () => {
     }));
 });
 
-describe("all files stay", () => {
+describe("all files are kept", () => {
   const contentOf = (stage: TakeoverStage, path: string) =>
     Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString();
   const paths = (stage: TakeoverStage) => filesOf(stage).flatMap(({ path }) => (path.includes("/.lock") ? [] : path));
@@ -269,7 +269,7 @@ describe("finish verifies", () => {
       expect(await outcome(stage, { settings: { "log.retention.minutes": "30" } })).toBe("retention:orders");
     }));
 
-  test("that a topic which the cluster lacks was deleted there, or given up in the takeover", () =>
+  test("that a topic missing from the cluster was deleted, or accepted as lost in the takeover", () =>
     onStage(ONE, async (stage) => {
       write(stage, `${FIRST}/old-0/${name(0)}`, batch(0));
       expect(await stage.takeOver()).toEqual([["unknown-logs"]]);

@@ -11,7 +11,7 @@ import { NOW } from "../../broker/log/world.js";
 import { batchAt, logName, Stage, stoppedAt } from "./logs/stage.js";
 import { cluster, codesOf, ids, log, partition, planOf, survey, topic } from "./plan/surveys.js";
 
-/** From text such as "PrepareCommit 5 orders": the status, the producer epoch and the topics. */
+/** Parses text such as "PrepareCommit 5 orders": the status, the producer epoch and the topics. */
 function state(text: string, epochRises: boolean, producerId = 7n): Transaction {
   const [status, producerEpoch, ...topics] = text.split(" ");
   return {
@@ -110,7 +110,7 @@ describe("the plan for a partition with open records of epoch 4", () => {
   });
 });
 
-test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])("the survey has the latest of %i markers", (count) => {
+test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])("the scan reports the latest of %i markers", (count) => {
   const completed = new CompletedTransactions();
   for (let id = 1n; id <= count; id++)
     for (const text of ["PrepareCommit 1 orders", "CompleteCommit 1"])
@@ -127,7 +127,7 @@ test.each([
   ["inside a batch", 1.5],
   ["beyond the segment", 9],
   ["preallocated", 0],
-])("the survey finds the first epoch of open records if the index entry is %s", async (_, batches) => {
+])("the scan finds the first epoch of open records if the index entry is %s", async (_, batches) => {
   const index = Buffer.alloc(8);
   index.writeInt32BE(Math.floor(batches * batchAt(0).length), 4);
   const stage = new Stage({

@@ -15,7 +15,7 @@ const deleteTopic = (stage: TieredStage, name = "t") =>
   stage.admin({ kind: "delete-topics", topics: [{ name, id: null }] });
 const options = (text: string) => Array.from(text.matchAll(/--from=(\S+)/g), ([, from = ""]) => from);
 
-/** The objects of a stopped cluster with the offsets 0 to 7, and after that also with those up to 15. */
+/** A stopped cluster's objects: `objects` covers offsets 0 to 7, and `later` also those up to 15. */
 async function lostCluster() {
   const stage = await TieredStage.make();
   const [objects, later, prefix] = [await uploaded(stage, 9), await uploaded(stage, 8), prefixOf(stage)];
@@ -35,7 +35,7 @@ async function restored(seed: number, objects: Objects, given: Parameters<typeof
   return stage;
 }
 
-test("a rehearsal writes, expires and deletes a topic without any write or deletion under the source's prefix", async () => {
+test("a rehearsal writes, expires and deletes a topic without changing anything under the source's prefix", async () => {
   const { objects, prefix } = await lostCluster();
   const stage = await newCluster(2, objects);
   const changesSource = ({ op, key }: { op: string; key: string }) =>
@@ -112,7 +112,7 @@ test("records that the source uploaded after the restore are reported, and delet
   expect(await stage.read()).toEqual(range(0, 8));
 });
 
-test("a rehearsal's longer history is never taken for the original, even if it has another name or the only manifests", async () => {
+test("a longer rehearsal history is never mistaken for the original, whatever its name or manifests", async () => {
   const { objects, prefix } = await lostCluster();
   const rehearsal = await restored(2, objects);
   const all = await uploaded(rehearsal, 13);

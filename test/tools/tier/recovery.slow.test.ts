@@ -68,7 +68,10 @@ test("a repair rejects writes until it is committed, and the cleaner keeps the a
   expect(await stage.read()).toEqual(range(0, 13));
 });
 
-/** A stopped cluster with the row from before it uploaded lost objects again, and the disk and bucket from after that. */
+/**
+ * A stopped cluster whose metadata row predates the re-upload of lost objects, while its disk and bucket are from after
+ * it.
+ */
 async function beforeRewrite(topic = {}): Promise<TieredStage> {
   const withLoss = async () => {
     const stage = await TieredStage.make({ "local.retention.bytes": "-2", ...topic }, [1]);
@@ -91,7 +94,7 @@ async function beforeRewrite(topic = {}): Promise<TieredStage> {
 }
 
 test.each(["false", "true"])(
-  "a leader adopts a rewrite that its row lacks (unclean elections: %s)",
+  "a leader adopts a rewrite that its metadata row lacks (unclean elections: %s)",
   async (unclean) => {
     const stage = await beforeRewrite({ "unclean.leader.election.enable": unclean });
     await stage.restart();
@@ -102,7 +105,7 @@ test.each(["false", "true"])(
   },
 );
 
-test("an incomplete rewrite that the row lacks is kept until an operator restores it", async () => {
+test("an incomplete rewrite that the metadata row lacks is kept until an operator restores it", async () => {
   const stage = await beforeRewrite();
   const newest = stage.keys(".manifest").at(-1) ?? "";
   const { segments } = decodeDocument(newest, stage.bucket.objects.get(newest) as Uint8Array) as Manifest;

@@ -48,7 +48,7 @@ test("a new cluster rebuilds a topic, whatever its retention and the ids of its 
   expect(await site.read()).toEqual(["a0", "a1", "partial", ...names("b", 9)]);
 });
 
-test("a restore names lost objects, and overwrites no topic", async () => {
+test("a restore reports lost objects, and overwrites no topic", async () => {
   const sites = await withHistory();
   const [first = "", second = ""] = sites.keys(/\.log$/);
   rmSync(join(sites.bucket, first));
@@ -71,7 +71,8 @@ test("after quorum recover from a stale voter, no record is lost", async () => {
   const sites = new Sites();
   const before = await sites.start("a", 3);
   await before.create();
-  await before.run("topics alter orders --remove-config local.retention.bytes"); // or the leader repairs the row itself
+  // otherwise the leader would repair the metadata row itself
+  await before.run("topics alter orders --remove-config local.retention.bytes");
   await before.write(names("a", 3));
   await eventually(() => sites.ends()).toEqual([2]);
   sites.copy("a/node-1/quorum", "stale");

@@ -35,7 +35,7 @@ export async function uploaded(
 export async function cloneBefore(shared: number, more: number): Promise<TieredStage> {
   const clone = await TieredStage.make();
   await uploaded(clone, shared);
-  clone.services().tier.world.random.bytes(1_000); // or both would draw the same keys
+  clone.services().tier.world.random.bytes(1_000); // otherwise both clusters would generate the same random keys
   const objects = await uploaded(clone, more);
   await clone.end();
   const stage = await TieredStage.make();

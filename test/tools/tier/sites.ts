@@ -63,7 +63,7 @@ export class Sites {
     return this.keys(/\/0\/.*\.manifest$/).map((key) => read(key).row.end);
   }
 
-  /** Waits until cleaners have written this many claims, of which each writes three per deletion delay. */
+  /** Waits until the cleaners have written this many claims. Each cleaner writes three per deletion delay. */
   async claimed(count: number): Promise<void> {
     const seen = new Set<string>();
     await eventually(() => this.keys(/claims\/\w{16}$/).reduce((all, key) => all.add(key), seen).size).toBeGreaterThan(

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { eventually, names, send, type Site, Sites } from "./sites.js";
 
-/** Restores the bucket of a cluster whose life was `live`. */
+/** Runs `live` on a cluster, stops that cluster, and restores from its bucket. */
 async function recovered(live: (lost: Site, backUp: () => Promise<unknown>, sites: Sites) => Promise<void>) {
   const sites = new Sites();
   const backups = join(sites.root, "backups");
@@ -51,7 +51,7 @@ test("a topic gets the records that were not uploaded, once", async () => {
   expect(await site.run("topics describe orders")).toContain("retention.ms=-1");
 }, 90_000);
 
-test("other records at the backup's offsets are a conflict", async () => {
+test("different records at the backup's offsets are a conflict", async () => {
   const { site, restore } = await recovered(async (lost, backUp) => {
     await lost.write(names("a", 4));
     await lost.committed(3);
@@ -61,7 +61,7 @@ test("other records at the backup's offsets are a conflict", async () => {
   expect(await restore("", 1)).toContain("conflicting records");
 }, 90_000);
 
-test("a record whose offset a transaction marker has taken fails every run", async () => {
+test("a record whose offset is occupied by a transaction marker fails every run", async () => {
   const { site, restore } = await recovered(async (lost, backUp, sites) => {
     const transaction = await (await lost.producer({ transactionalId: "t" })).transaction();
     await send(transaction, names("a", 3));

@@ -1,4 +1,7 @@
-/** `kontiki trace slow` against three nodes in this process, one of whose disks is slow on purpose: the table names it. */
+/**
+ * `kontiki trace slow` against three in-process nodes. One node's disk is deliberately slow, and the table must name
+ * it.
+ */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -19,7 +22,7 @@ import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/me
 import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 import { withClient } from "../../broker/server/client.js";
 
-/** Longer than anything else takes that happens to a request here. */
+/** Longer than any other delay that a request meets in these tests. */
 const SLOW_MS = 400;
 const OPTIONS: TraceOptions = { overMs: SLOW_MS / 2, forMs: 1_500 };
 
@@ -28,7 +31,7 @@ let cluster: Cluster;
 let topicId: Uuid = NO_UUID;
 let leader = 0;
 let leaderPort = 0;
-/** The node whose disk takes its time; 0: none. */
+/** The node with the slow disk, or 0 for none. */
 let slowNode = 0;
 
 beforeAll(async () => {
@@ -115,7 +118,7 @@ async function traced(work: (client: KafkaClient) => Promise<unknown>): Promise<
 const longest = (stages: { readonly [stage: string]: number } = {}) =>
   Object.entries(stages).sort(([, a], [, b]) => b - a)[0]?.[0];
 
-test("a follower with a slow disk is named", async () => {
+test("a follower with a slow disk is reported", async () => {
   slowNode = leader === 3 ? 1 : 3;
   const { text, data } = await traced(produce);
   const [slowest] = data.slowest;
@@ -125,14 +128,14 @@ test("a follower with a slow disk is named", async () => {
   expect(text).toMatch(/time breakdown of \d+ slow produce requests?: followers \d+ %/);
 });
 
-test("so is the leader's own disk", async () => {
+test("a leader with a slow disk is reported", async () => {
   slowNode = leader;
   const { text, data } = await traced(produce);
   expect(longest(data.slowest[0]?.stages)).toBe("syncMs");
   expect(text).toMatch(/slow produce requests?: fsync \d+ %/);
 });
 
-test("a consumer that waits for records is not slow", async () => {
+test("a consumer that waits for records is not reported as slow", async () => {
   slowNode = 0;
   const end = await withClient(leaderPort, (client) => fetch(client, 0n, 0));
   const { text, data } = await traced((client) => fetch(client, end, 2 * OPTIONS.overMs));
@@ -155,7 +158,7 @@ test("a node runs one trace at a time, which ends with its connection", async ()
   await withClient(leaderPort, async (other) => {
     await withClient(leaderPort, async (client) => {
       const first = trace(client, 600_000);
-      while ((await trace(other, 0))?.errorCode === 0); // until the first has begun
+      while ((await trace(other, 0))?.errorCode === 0); // waits until the first trace has started
       expect((await trace(other, 1))?.errorMessage).toMatch(/^another trace is running on this node/);
       client.broker.connection.close();
       await first;
@@ -164,10 +167,11 @@ test("a node runs one trace at a time, which ends with its connection", async ()
   });
 });
 
-test("a node of an older build is left out, and reported", async () => {
+test("a node of an older build is skipped and reported", async () => {
   const handler = HANDLERS.get(TraceSlowRequest.key);
   if (handler === undefined) throw new Error("it has a handler");
-  const speaks = vi.spyOn(handler, "speaks").mockReturnValue(false); // as for each key that a broker does not know
+  // the broker then treats it like any unknown API key
+  const speaks = vi.spyOn(handler, "speaks").mockReturnValue(false);
   const run = () =>
     withClient(leaderPort, (client) =>
       traceSlow(client, OPTIONS, (all) => all({ everyMs: 500, note: () => undefined })),

@@ -33,7 +33,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 const run = <T>(command: (client: KafkaClient) => Promise<T>) => withClient(cluster, command);
 
-/** Answers each question, and keeps it. */
+/** Gives this answer to every confirmation prompt, and records the prompts. */
 function person(says: boolean) {
   const asked: string[] = [];
   return { asked, ask: (text: string) => Promise.resolve((asked.push(text), says)) };
@@ -78,7 +78,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
   expect((await run((client) => abortById(client, "copy-1", yes.ask))).text).toBe(
     "aborted the transaction of copy-1 in 1 partition",
   );
-  await expect(transaction.commit()).rejects.toThrow(); // its producer is fenced
+  await expect(transaction.commit()).rejects.toThrow(); // the transaction's producer is fenced
   await producer.disconnect();
   await expect(run((client) => abortById(client, "copy-1", yes.ask))).rejects.toThrow("has no open transaction");
   await expect(run((client) => abortById(client, "copy-2", yes.ask))).rejects.toThrow(
@@ -86,7 +86,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
   );
 });
 
-test("the broker filters, and an unknown state is refused", async () => {
+test("the broker applies the filters, and an unknown state is rejected", async () => {
   const ids = async (filters: TransactionFilters) => {
     const { data } = await run((client) => listAll(client, filters));
     return (data as { transactions: readonly { transactionalId: string }[] }).transactions.map(
@@ -121,7 +121,7 @@ async function ghostProducer() {
           timeoutMs: 10_000,
           topicData: [{ name: "orders", topicId: NO_UUID, partitionData: [{ index: 0, records }] }],
         },
-        11, // the last version in which the leader adds no partition by itself
+        11, // the last version in which the leader does not add the partition to the transaction itself
       );
       const [partition] = answer.responses[0]?.partitionResponses ?? [];
       expect(partition?.errorCode).toBe(0);
@@ -166,7 +166,7 @@ test("an abort by offset needs consent, and spares the transaction that follows 
   await abort();
 });
 
-test("an abort that the coordinator refuses is not repeated, since it could fence a later producer", async () => {
+test("an abort that the coordinator rejects is not retried, since it could fence a later producer", async () => {
   const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
   const producer = kafka.producer({ transactionalId: "copy-3", maxInFlightRequests: 1, idempotent: true });
   await producer.connect();
@@ -230,23 +230,27 @@ test("durations are shown in the largest unit that fits twice", () => {
   ]);
 });
 
-test.each([false, true])("a commit during the confirmation aborts nothing; next one open: %s", async (opensNext) => {
-  const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
-  const transactionalId = `late-${opensNext}`;
-  const producer = kafka.producer({ transactionalId, maxInFlightRequests: 1, idempotent: true });
-  await producer.connect();
-  onTestFinished(() => producer.disconnect());
-  const open = async () => {
-    const transaction = await producer.transaction();
-    await transaction.send({ topic: "orders", messages: [{ partition: 1, value: "a" }] });
-    return transaction;
-  };
-  let transaction = await open();
-  const ask = async () => {
-    await transaction.commit();
-    if (opensNext) transaction = await open();
-    return true;
-  };
-  await expect(run((client) => abortById(client, transactionalId, ask))).rejects.toThrow("may have been committed");
-  await expect((opensNext ? transaction : await open()).commit()).resolves.toBeUndefined(); // it is not fenced
-});
+test.each([false, true])(
+  "nothing is aborted if the transaction commits during the confirmation; next one open: %s",
+  async (opensNext) => {
+    const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
+    const transactionalId = `late-${opensNext}`;
+    const producer = kafka.producer({ transactionalId, maxInFlightRequests: 1, idempotent: true });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const open = async () => {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic: "orders", messages: [{ partition: 1, value: "a" }] });
+      return transaction;
+    };
+    let transaction = await open();
+    const ask = async () => {
+      await transaction.commit();
+      if (opensNext) transaction = await open();
+      return true;
+    };
+    await expect(run((client) => abortById(client, transactionalId, ask))).rejects.toThrow("may have been committed");
+    // the producer is not fenced
+    await expect((opensNext ? transaction : await open()).commit()).resolves.toBeUndefined();
+  },
+);

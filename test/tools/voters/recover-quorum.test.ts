@@ -1,4 +1,7 @@
-/** The last resort: a majority of the voters is lost for good, and one that is left goes on alone because a person says so. */
+/**
+ * The last resort: a majority of the voters is permanently lost, and an operator makes a surviving voter continue
+ * alone.
+ */
 import { afterEach, expect, test } from "vitest";
 import { recover, type RecoverOptions } from "../../../src/tools/voters/recover-quorum.js";
 import { FOLDER, Nodes, type TestNode } from "../../controller/raft/nodes.js";
@@ -9,7 +12,7 @@ afterEach(async () => {
   nodes = null;
 });
 
-/** As one run of the command. */
+/** Simulates one run of the command. */
 async function run(node: TestNode, options: Partial<RecoverOptions>, answer = true) {
   const asked: string[] = [];
   const world = node.host.start({ name: "recovery" }).world({ role: "recovery", root: "" });
@@ -34,7 +37,7 @@ const filesOf = ({ host }: TestNode): string =>
     .map(({ path, file }) => `${path} ${file.peek().toString("base64")}`)
     .join("\n");
 
-test("one of three goes on alone with what it had, and the others come back as learners, on empty disks and on old ones", async () => {
+test("one of three voters continues with its data, and the others rejoin as learners on empty or old disks", async () => {
   nodes = await Nodes.start(3);
   await nodes.commit("a");
   const [left, old, lost] = nodes.nodes as [TestNode, TestNode, TestNode];
@@ -70,7 +73,7 @@ test("one of three goes on alone with what it had, and the others come back as l
   expect(nodes.faults).toEqual([]);
 });
 
-test("three of five on empty disks found no second cluster while they cannot reach the other two, wait for a leader once they do, and follow the recovered voter", async () => {
+test("three of five voters on empty disks bootstrap no second cluster, and follow the recovered voter", async () => {
   nodes = await Nodes.start(5);
   await nodes.commit("a");
   const [wiped, [left, other]] = [nodes.nodes.slice(0, 3), nodes.nodes.slice(3) as [TestNode, TestNode]];
@@ -98,7 +101,7 @@ test("three of five on empty disks found no second cluster while they cannot rea
   for (const node of nodes.nodes) expect(node.machine.texts).toEqual(["a", "b"]);
 });
 
-test("a damaged log and vote are reported, and do not prevent the recovery", async () => {
+test("a corrupt log and a corrupt vote are reported, and do not prevent the recovery", async () => {
   nodes = await Nodes.start(3);
   for (const text of ["a", "b", "c"]) await nodes.commit(text);
   const [left, ...lost] = nodes.nodes as [TestNode, ...TestNode[]];
@@ -114,7 +117,7 @@ test("a damaged log and vote are reported, and do not prevent the recovery", asy
   expect(lost).toHaveLength(2);
 });
 
-test("what holds nothing of a quorum is refused, and so is a command that does not say where to look", async () => {
+test("a node without quorum data is rejected, and so is a command with no unambiguous data location", async () => {
   nodes = Nodes.make(1);
   const [node] = nodes.nodes as [TestNode];
   await expect(run(node, {})).rejects.toThrow("does not exist");

@@ -1,4 +1,4 @@
-/** What `kontiki voters` says of a quorum, and the one change that comes next on the way to the voters that are wanted. */
+/** What `kontiki voters` reports about a quorum, and the next single change towards the desired voter set. */
 import { type QuorumReplica } from "../../../src/client/admin/quorum.js";
 import { describe, expect, test } from "vitest";
 import { adviceFor, nextVoterStep, revertedNodes } from "../../../src/tools/voters/set-voters.js";
@@ -47,7 +47,7 @@ describe("the next step", () => {
     );
   });
 
-  test("says what to do for nodes that may never come by themselves", () => {
+  test("gives advice for nodes that may never join without intervention", () => {
     expect(adviceFor([leader(0), one(1), learner(2, { state: "catches-up" })], [0, 1, 2])).toBe("");
     expect(adviceFor([leader(0), one(1, gone(60_000))], [0, 1])).toBe(". Start node 1 again, or omit it from the list");
     expect(adviceFor([leader(1)], [2, 3])).toMatch(
@@ -55,7 +55,7 @@ describe("the next step", () => {
     );
   });
 
-  test("removes the others, the leader last, and none while a remaining voter is not in step", () => {
+  test("removes the other voters, the leader last, and none while a remaining voter is not caught up", () => {
     expect(next([0, 1, 2, 3].map((id) => one(id)).concat(leader(4)), [0, 1, 2])).toBe("remove 3");
     expect(next([...[0, 1, 2].map((id) => one(id)), leader(4)], [0, 1, 2])).toBe("remove 4");
     expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 2])).toBe(
@@ -64,16 +64,17 @@ describe("the next step", () => {
     expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 3])).toBe("remove 4"); // the dead voter is not listed, so the change continues
   });
 
-  test("removes learners that have stopped, and keeps those that follow", () => {
+  test("removes stopped learners, and keeps learners that still follow the leader", () => {
     expect(next([leader(0), learner(1), learner(2, gone(null))], [0])).toBe("forget 2");
     expect(next([leader(0), learner(1, { silentMs: 3_000 })], [0])).toBe(
       "wait for recently stopped nodes to time out, so that they can be removed",
     );
     expect(next([leader(0), learner(1)], [0])).toBe("done");
-    expect(nextVoterStep([leader(0), learner(1, gone(20_000))], [0], new Set([disk(1)]))).toEqual({ do: "done" }); // once is enough
+    // a learner is removed only once
+    expect(nextVoterStep([leader(0), learner(1, gone(20_000))], [0], new Set([disk(1)]))).toEqual({ do: "done" });
   });
 
-  test("is none where all is as wanted, also with a voter down or on its way back", () => {
+  test("is none if the voter set is as desired, even with a voter that is down or rejoining", () => {
     expect(next([leader(0), one(1), one(2, gone(60_000))], [0, 1, 2])).toBe("done");
     expect(
       next(
@@ -98,7 +99,7 @@ describe("the state of the quorum", () => {
   };
   const own = replica(0, { heard: 0, caughtUp: 0 });
 
-  test("members in step, behind, gone, or back on another disk, by the leader's clock", () => {
+  test("members are caught up, behind, down, or back on another disk, according to the leader's clock", () => {
     const { members } = describeMembers(
       quorum(
         [own, replica(1), replica(2, { heard: 60_000, caughtUp: 60_000, end: 40 })],
@@ -140,7 +141,7 @@ describe("the state of the quorum", () => {
     ]);
   });
 
-  test("how many may fail", () => {
+  test("reports how many voters may fail", () => {
     expect(summarize(describeMembers(quorum([own])).members)).toEqual(["1 voter in sync: none may fail"]);
     expect(summarize(describeMembers(quorum([own, replica(1), replica(2)])).members)).toEqual([
       "3 voters in sync: 1 may fail",

@@ -1,4 +1,7 @@
-/** Assignors: every partition has one owner, who wants it; the work is even, and little moves. */
+/**
+ * Assignor properties: every partition has one owner that subscribes to its topic, the load is balanced, and few
+ * partitions move.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
@@ -9,7 +12,7 @@ import type { Partitions } from "../../../../src/broker/groups/consumer/partitio
 
 type Targets = ReadonlyMap<string, Partitions>;
 
-/** Members by what they want: "ab" wants the topics a and b. */
+/** Members and their subscriptions: "ab" subscribes to the topics a and b. */
 interface Herd {
   readonly topics: { readonly [name: string]: number };
   readonly members: { readonly [id: string]: string };
@@ -36,7 +39,7 @@ function loads(targets: Targets): readonly number[] {
   return [...targets.keys()].map((id) => names(targets, id).length).sort((a, b) => a - b);
 }
 
-/** What everybody must get of any assignor. */
+/** Checks the properties that every assignor must satisfy. */
 function checkTargets(herd: Herd, targets: Targets): void {
   expect([...targets.keys()].sort()).toEqual(Object.keys(herd.members).sort());
   const owned = [...targets.keys()].flatMap((id) => names(targets, id)).sort();

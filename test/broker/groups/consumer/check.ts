@@ -1,8 +1,8 @@
-/** What holds in every group of the consumer protocol. */
+/** Invariants of groups that use the consumer protocol. */
 import { assert } from "../../../../src/platform/base/assert.js";
 import type { ConsumerGroup } from "../../../../src/broker/groups/consumer/group.js";
 
-/** Holds between any two events. It visits every partition. */
+/** Checks invariants that hold between any two events. Visits every partition. */
 export function checkConsumerGroup(group: ConsumerGroup): void {
   const says = (what: string) => `group ${group.id}: ${what}`;
   assert(group.targetEpoch <= group.epoch, says("targets are computed for a past or current epoch"));

@@ -1,9 +1,9 @@
 /**
- * Members that come, go, freeze, and lose messages; coordinators that change, and logs that refuse. Whatever happens:
+ * Members join, leave, freeze and lose messages, while coordinators fail over and the log rejects writes. Invariants:
  *
- *  G1  no partition has two owners in one moment, but for a member that has not heard of the coordinator for a session
- *  G2  epochs never fall
- *  G5  in the end each partition has an owner, and all have as many
+ *  G1  no partition has two owners at a time, unless one has had no response for a session timeout
+ *  G2  epochs never decrease
+ *  G5  eventually every partition has an owner, and the assignment is balanced
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -44,7 +44,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 class Herd {
   readonly coordinator = new Rules();
   readonly clients: Client[];
-  /** Requests that their clients have given up, and that may still arrive. */
+  /** Requests that timed out on the client but may still arrive. */
   readonly late: Heartbeat[] = [];
   #connections = 0;
   #epoch = 0;
@@ -67,7 +67,7 @@ class Herd {
       case "advance":
         return this.coordinator.advance(one.ms);
       case "failover":
-        this.late.length = 0; // what was sent to another broker never comes
+        this.late.length = 0; // requests to the old coordinator never reach the new one
         return this.coordinator.failover();
       case "refuse":
         this.coordinator.refuses = true;
@@ -100,7 +100,7 @@ class Herd {
       }
       case "leave":
       case "restart": {
-        // It closes: what it had is given back before it says so, and the message may be lost.
+        // A closing client releases its partitions before it sends the leave heartbeat, which may be lost.
         if (client.epoch > 0 && one.do === "leave")
           this.coordinator.hear({ ...client.ask(this.coordinator.nowMs), epoch: client.instanceId === null ? -1 : -2 });
         if (asking?.answer === null) this.late.push(asking.said);
@@ -129,7 +129,7 @@ class Herd {
     }
   }
 
-  /** Faults end here, and now it has to get well. */
+  /** Stops injecting faults. The group must now converge. */
   heal(): void {
     this.coordinator.refuses = false;
     for (let round = 0; round < 30; round++) {
@@ -177,7 +177,7 @@ test("a delayed heartbeat does not cause a new assignment to be lost", () => {
   };
   play(["ask", "give-up", "ask", "arrive", "answer"], 1);
   play(["ask", "arrive"], 2);
-  play(["late"], 0); // of member 1, which is to give something back by now
+  play(["late"], 0); // delivers the old heartbeat of member 1, which must revoke partitions by now
   herd.heal();
 });
 

@@ -1,4 +1,7 @@
-/** A coordinator made of the rules alone, whose log is a list, and clients that behave as Kafka's do, over connections that lose and delay. */
+/**
+ * A minimal coordinator (only the protocol rules, with an array as its log) and clients that behave like Kafka's, over
+ * connections that lose and delay messages.
+ */
 import { expect } from "vitest";
 import { uuid, type Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { replay } from "../../../../src/broker/groups/consumer/replayable-state-changes.js";
@@ -56,7 +59,7 @@ export class Rules {
       topicsChanged: false,
       wakes: [],
     };
-    const before = this.#turns++ % 16 === 0 ? durable(this.group) : null; // it takes a while
+    const before = this.#turns++ % 16 === 0 ? durable(this.group) : null; // sampled, because it is slow
     const result = decide(this.group, turn, () => rule(turn));
     if (before !== null) expect(durable(this.group), "a decision leaves the group as it is").toBe(before);
     this.#wakes.push(...turn.wakes);
@@ -84,7 +87,7 @@ export class Rules {
     this.nowMs = untilMs;
   }
 
-  /** Another coordinator reads the log, of which compaction has left the last record of each key. */
+  /** A new coordinator replays the log, compacted to the last record of each key. */
   failover(): void {
     const before = durable(this.group);
     const last = new Map(this.#log.map((record, i) => [Buffer.from(record.key).toString("hex"), i]));
@@ -106,11 +109,12 @@ export class Rules {
 
   #topic(name: string): TopicImage | null {
     const partitionCount = this.topics.get(name);
-    return partitionCount === undefined ? null : ({ id: idOf(name), name, partitionCount } as TopicImage); // rules ask for no more
+    // the rules read no other field
+    return partitionCount === undefined ? null : ({ id: idOf(name), name, partitionCount } as TopicImage);
   }
 }
 
-/** What the log has of a group, whatever the order in which it came. */
+/** Serializes the persisted state of a group, independent of insertion order. */
 function durable({ epoch, topicsHash, targetEpoch, targetMs, members, targets, patterns }: ConsumerGroup): string {
   const sorted = (entries: Iterable<readonly [unknown, unknown]>) =>
     [...entries].sort(([a], [b]) => (String(a) < String(b) ? -1 : 1));
@@ -135,7 +139,7 @@ export function nameOf(id: Uuid): string {
   return id.replace(/A+$/, "");
 }
 
-/** What every heartbeat says that says nothing. */
+/** The fields of a heartbeat that reports no change. */
 export const QUIET: Omit<Heartbeat, "memberId" | "epoch"> = {
   instanceId: null,
   clientId: "client",
@@ -151,11 +155,14 @@ export const QUIET: Omit<Heartbeat, "memberId" | "epoch"> = {
   patternFault: null,
 };
 
-/** A consumer: it asks one thing at a time, gives back at once what it is not to have any more, and tells so with its next heartbeat. */
+/**
+ * A consumer with one request in flight at a time. It revokes partitions immediately and reports that in its next
+ * heartbeat.
+ */
 export class Client {
   epoch = 0;
   owned: ReadonlySet<string> = new Set();
-  /** When it sent the last heartbeat that was answered: its session may have ended so long after that. */
+  /** Send time of the last heartbeat that got a response. The session may expire one session timeout later. */
   lastHeardMs = 0;
   connection: number;
   asking: { readonly said: Heartbeat; readonly atMs: number; answer: HeartbeatResponse | null } | null = null;
@@ -189,7 +196,7 @@ export class Client {
     return said;
   }
 
-  /** No answer came: it connects anew, and says everything again. */
+  /** The request timed out: the client reconnects and sends all fields again. */
   giveUp(): void {
     this.asking = null;
     this.connection = this.nextConnection();

@@ -1,4 +1,7 @@
-/** Groups of the consumer protocol behind their APIs, over a log whose leaders change: what each member is told, and what the next coordinator knows. */
+/**
+ * Consumer protocol groups, tested through their APIs with leader changes: the responses to each member, and the state
+ * after a failover.
+ */
 import { describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { ConsumerProtocolAssignment } from "../../../../src/protocol/wire/internal/consumer-protocol.js";
@@ -18,10 +21,10 @@ interface Said {
   readonly version?: number;
 }
 
-/** A member, hand-written over the messages: it says what the test tells it to say. */
+/** A hand-written member that sends the heartbeats that the test specifies. */
 class Member {
   epoch = 0;
-  /** What the coordinator has told last. */
+  /** The interval from the latest response. */
   heartbeatIntervalMs = 0;
   owned: readonly string[] = [];
 
@@ -61,7 +64,7 @@ class Member {
     return error;
   }
 
-  /** Heartbeats that tell what it holds, until nothing moves any more. */
+  /** Sends heartbeats with the owned partitions until the assignment is stable. */
   async settle(others: readonly Member[] = []): Promise<void> {
     for (let i = 0; i < 6; i++)
       for (const one of [this, ...others]) expect(await one.beat({ owned: one.owned })).toBe("NONE");
@@ -166,7 +169,8 @@ test("a member whose records were only partly written times out like any other",
   await one.beat();
   let appends = 0;
   Object.defineProperty(sim.partition, "refuse", { get: () => (appends++ === 0 ? null : "NOT_ENOUGH_REPLICAS") });
-  const many = Array.from({ length: 20_000 }, (_, i) => `a-topic-whose-name-is-rather-long-${i}`); // its subscription fills the first append
+  // this subscription fills the first append
+  const many = Array.from({ length: 20_000 }, (_, i) => `a-topic-whose-name-is-rather-long-${i}`);
   expect(await two.beat({ topics: ["t", ...many] })).toBe("COORDINATOR_NOT_AVAILABLE");
   Object.defineProperty(sim.partition, "refuse", { value: null });
   expect((await described(sim))?.members).toHaveLength(2);
@@ -363,7 +367,7 @@ const in20Ms =
     return await promise;
   };
 
-/** It leads a group of its own, and has assigned itself all partitions. */
+/** Joins a classic group as its only member, and assigns all partitions to that member. */
 async function joinClassic(sim: GroupSim, member: Consumer): Promise<void> {
   const now = in20Ms(sim);
   await now(member.join());
@@ -441,7 +445,7 @@ describe("the delay until a member gets its partitions", () => {
     expect(two.heartbeatIntervalMs).toBe(500);
     await sim.clock.advance(1_000);
     await two.beat();
-    expect(two.heartbeatIntervalMs).toBe(500); // the other has not given back yet
+    expect(two.heartbeatIntervalMs).toBe(500); // the first member has not revoked yet
     await one.settle([two]);
     expect([one.owned.length + two.owned.length, one.heartbeatIntervalMs, two.heartbeatIntervalMs]).toEqual([
       3, 5_000, 5_000,
@@ -469,7 +473,7 @@ describe("group-level settings", () => {
     expect([one.heartbeatIntervalMs, other.heartbeatIntervalMs]).toEqual([7_000, 5_000]);
     await sim.clock.advance(50_000);
     expect([await one.beat(), await other.beat()]).toEqual(["NONE", "UNKNOWN_MEMBER_ID"]);
-    set("99999", "1"); // taken while the broker's bounds were others
+    set("99999", "1"); // values that were accepted under different broker bounds
     await one.beat();
     expect(one.heartbeatIntervalMs).toBe(15_000);
     await sim.clock.advance(44_000);

@@ -1,4 +1,4 @@
-/** Regular expressions in RE2's syntax, held against names of topics. */
+/** Regular expressions in RE2 syntax, matched against topic names. */
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

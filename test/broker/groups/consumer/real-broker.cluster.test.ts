@@ -1,4 +1,6 @@
-/** A consumer group on a running broker, over TCP, by a hand-written client: topics grow, and the node starts again. */
+/**
+ * A consumer group on a running broker, with a hand-written TCP client: topics gain partitions, and the node restarts.
+ */
 import { expect, test } from "vitest";
 import { startCluster } from "../../../../src/node/in-process-cluster.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
@@ -51,7 +53,7 @@ class Member {
   }
 }
 
-/** Heartbeats until it holds; the test's own time limit ends it otherwise. */
+/** Sends heartbeats until the condition holds or the test times out. */
 async function until(client: KafkaClient, members: readonly Member[], holds: () => boolean): Promise<void> {
   while (!holds()) {
     for (const member of members) await member.beat(client);

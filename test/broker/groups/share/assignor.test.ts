@@ -1,4 +1,4 @@
-/** The assignor "simple", on random groups that change. */
+/** The "simple" assignor, tested on random groups that change. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
@@ -8,7 +8,7 @@ import { partitionsIn } from "../../../../src/broker/groups/share/initialized-pa
 
 type Targets = ReadonlyMap<string, Partitions>;
 
-const topicId = (n: number) => `topic-${n}` as Uuid; // the assignor only compares them
+const topicId = (n: number) => `topic-${n}` as Uuid; // the assignor only compares topic ids
 const topicsOf = (counts: readonly number[]): Partitions =>
   new Map(counts.map((partitionCount, n) => [topicId(n), partitionsIn({ partitionCount })]));
 const listOf = (partitions: Partitions | undefined) =>

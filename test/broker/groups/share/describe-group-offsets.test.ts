@@ -5,7 +5,7 @@ import { alter, deleteGroup, deleteOffsets, describeGroup, keyOf, Member, now, s
 
 type Topics = { readonly topicName: string; readonly partitions: readonly number[] }[] | null;
 
-/** As "t0 5 lag 2". */
+/** Returns the group's offsets in the form "t0 5 lag 2". */
 async function offsets(sim: GroupSim, topics: Topics = null): Promise<readonly string[]> {
   const { groups } = await now(
     sim,
@@ -113,7 +113,7 @@ test("a deposed coordinator that is fenced does not try again with a higher epoc
   expect(sim.persister.states.get(keyOf("t", 0))?.startOffset).toBe(2);
 });
 
-test("a deletion that arrives after a failover leaves the state that members use by then", async () => {
+test("a delayed deletion that arrives after a failover does not delete state that members now use", async () => {
   const sim = await used();
   const late: (() => void)[] = (sim.persister.held = []);
   const deleting = deleteOffsets(sim, "t");
@@ -175,7 +175,7 @@ test("a group stays until all its state is deleted, and its successor has other 
   expect(sim.persister.states.get(keyOf("t", 0))?.stateEpoch).toBeGreaterThan(before);
 });
 
-test("a topic that the client may not read or describe is left alone, and is not shown", async () => {
+test("a topic that the client may not read or describe is neither changed nor shown", async () => {
   const sim = await used();
   sim.api.authorizer = { allows: (_who, _operation, _type, name) => name !== "u", allowsAny: () => true };
   const denied = "TOPIC_AUTHORIZATION_FAILED";

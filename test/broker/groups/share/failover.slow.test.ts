@@ -1,8 +1,8 @@
 /**
- * Random requests, failovers, and a log and share coordinators that stall or fail.
+ * Random requests and failovers, with a log and share coordinators that stall or fail.
  *
- *  - A partition that a member is assigned has state, and that is not initialized again unless somebody alters or deletes it.
- *  - When the faults end, every subscribed partition is assigned, and a new coordinator has the same group.
+ *  - An assigned partition has state, which is reinitialized only after an admin request alters or deletes it.
+ *  - When the faults end, every subscribed partition is assigned, and a new coordinator loads the same group.
  *  - A deleted group leaves no state.
  */
 import fc from "fast-check";
@@ -27,7 +27,7 @@ test("assigned partitions keep their state through any faults, and the group rec
     const sim = await started();
     const { partition, persister } = sim;
     const members = ["a", "b", "c"].map((id) => new Member(sim, id));
-    const epochs = new Map<string, number | undefined>(); // of the state that members were given
+    const epochs = new Map<string, number | undefined>(); // state epoch of each assigned partition
     let administering = 0;
     const administer = (request: Promise<unknown>) => {
       administering++;
@@ -73,7 +73,7 @@ test("assigned partitions keep their state through any faults, and the group rec
       else if (action === "hold") persister.held ??= [];
       else heal();
       await sim.clock.settle();
-      if (action === "failover") persister.release(); // as the real one, it gives up calls that are no longer wanted
+      if (action === "failover") persister.release(); // like the real persister, it abandons obsolete calls
     }
 
     heal();

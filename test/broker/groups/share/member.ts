@@ -21,7 +21,7 @@ type Says = Partial<Parameters<GroupSim["api"]["shareGroupHeartbeat"]>[0]>;
 export class Member {
   epoch = 0;
   intervalMs = 0;
-  /** As "t0", "u1". */
+  /** The assigned partitions, in the form "t0", "u1". */
   has: readonly string[] = [];
 
   constructor(
@@ -30,7 +30,7 @@ export class Member {
     public topics: readonly string[] = ["t"],
   ) {}
 
-  /** As Kafka's client: it names its topics when it joins, and rejoins when it is fenced or unknown. */
+  /** Like Kafka's client, sends its topics when it joins, and rejoins when it is fenced or unknown. */
   async send(says: Says = {}) {
     const sent = says.memberEpoch ?? this.epoch;
     const request = { groupId: "g", memberId: this.id, subscribedTopicNames: sent === 0 ? this.topics : null };
@@ -61,7 +61,7 @@ export class Member {
   }
 }
 
-/** One round to join, one to see the initialized partitions, one for all to learn of the last targets. */
+/** Runs three heartbeat rounds: to join, to see the initialized partitions, and to deliver the final assignments. */
 export async function settle(...members: readonly Member[]): Promise<void> {
   for (let round = 0; round < 3; round++) for (const member of members) await member.beat();
 }

@@ -1,4 +1,7 @@
-/** The share coordinators as a group coordinator sees them: state in a map, fenced by its epoch. A test can fail calls, or hold them back. */
+/**
+ * Fakes the share coordinators for a group coordinator: state in a map, fenced by state epoch. A test can fail or delay
+ * calls.
+ */
 import type {
   InitialState,
   Persisted,
@@ -13,9 +16,9 @@ const NONE: StateSummary = { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, del
 
 export class MemoryPersister implements Pick<Persister, "initialize" | "delete" | "readSummary"> {
   readonly states = new Map<string, StateSummary>();
-  /** Which calls fail, without effect. */
+  /** Selects the calls that fail without changing state. */
   fails: (key: SharePartitionKey) => boolean = () => false;
-  /** While this is a list, calls wait in it until the test runs them. */
+  /** While this is not null, calls are queued here until the test runs them. */
   held: (() => void)[] | null = null;
   calls = 0;
 
@@ -46,7 +49,7 @@ export class MemoryPersister implements Pick<Persister, "initialize" | "delete" 
     return await this.#call(key, (name) => ({ ok: true, value: this.states.get(name) ?? NONE }));
   }
 
-  /** Runs the calls that wait, and holds no more. */
+  /** Runs the queued calls and stops queueing. */
   release(): void {
     for (const run of this.held ?? []) run();
     this.held = null;

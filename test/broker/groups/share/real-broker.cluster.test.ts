@@ -1,4 +1,7 @@
-/** A share group on three running brokers, over TCP: leaders follow what the coordinator does with the group's offsets. */
+/**
+ * A share group on three running brokers, over TCP: partition leaders apply the coordinator's changes to the group's
+ * offsets.
+ */
 import { expect, test } from "vitest";
 import { startCluster } from "../../../../src/node/in-process-cluster.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
@@ -142,7 +145,7 @@ test("partition leaders reset their state after offsets are altered or deleted, 
         topics: [{ topicName }],
       }),
     );
-    await consume([0, 0, 0]); // from the latest offset again
+    await consume([0, 0, 0]); // starts from the latest offset again
   } finally {
     await cluster.close();
   }

@@ -1,4 +1,4 @@
-/** The numbers of partitions that a topology needs, and the topologies that cannot run. */
+/** The partition counts that a topology needs, and invalid topologies. */
 import { expect, test } from "vitest";
 import { configure, TASKS_MAX, type Topics } from "../../../../src/broker/groups/streams/configure-topology.js";
 import {
@@ -20,7 +20,7 @@ function topology(...parts: Partial<Subtopology>[]) {
   return { epoch: 0, subtopologies: parts.map((one, i) => ({ subtopologyId: String(i), ...none, ...one })) };
 }
 
-/** A topic is named by its number of partitions. */
+/** Each topic is named after its partition count. */
 const TOPICS = {
   topic: (name: string) => (/^\d+$/.test(name) ? { id: TOPIC_IDS.t, partitionCount: Number(name) } : null),
 } as Topics;

@@ -1,4 +1,4 @@
-/** Members that come, go, freeze and lose messages, under coordinators that change and logs that refuse. */
+/** Members join, leave, freeze and lose messages, while coordinators fail over and the log rejects writes. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { keysOf, StreamsSim, Thread, type Said } from "./sim.js";
@@ -48,7 +48,10 @@ class Herd {
     if (what === "delay" || what === "lose") thread.connection = sim.connect();
   }
 
-  /** What members believe to have. One that the group has removed stops at once, as its commits are refused. */
+  /**
+   * Checks the tasks that members believe they own. A member that the group has removed stops immediately, because its
+   * commits are rejected.
+   */
   async check(): Promise<void> {
     const { members } = await this.sim.describe();
     for (const one of this.threads) if (!members.some(({ memberId }) => memberId === one.id)) one.reset();

@@ -1,4 +1,7 @@
-/** Streams groups behind their APIs: what each member is told, what it may commit, and what the next coordinator knows. */
+/**
+ * Streams groups, tested through their APIs: the responses to each member, which commits are accepted, and the state
+ * after a failover.
+ */
 import { describe, expect, test } from "vitest";
 import type { Authorizer } from "../../../../src/broker/server/authorizer.js";
 import { Producer, TransactionsOf } from "../producer.js";
@@ -224,7 +227,7 @@ describe("the application", () => {
     expect([await a.beat(), a.statuses]).toEqual(["NONE", ["SHUTDOWN_APPLICATION"]]);
   });
 
-  test("learns of each endpoint once, whenever partitions move or an instance leaves", async () => {
+  test("receives the endpoints once each time that partitions move or an instance leaves", async () => {
     const sim = await StreamsSim.started(STANDBY);
     const at = (id: string, port: number) => new Thread(sim, id, { userEndpoint: { host: "h", port } });
     const [a0, a1, b] = [at("a0", 1), at("a1", 1), at("b0", 2)];
@@ -253,7 +256,7 @@ describe("the application", () => {
 });
 
 describe("offsets", () => {
-  test("with an old epoch a member commits only for tasks that it has had since, under any coordinator", async () => {
+  test("a member with an old epoch commits only for tasks that it has owned since, under any coordinator", async () => {
     const { sim, a, b } = await started();
     const producer = new Producer(sim, new TransactionsOf(sim), 1n);
     await a.beat();
@@ -288,7 +291,7 @@ describe("offsets", () => {
     expect([await committed(sim), named(await sim.describe())]).toEqual([-1n, "GROUP_ID_NOT_FOUND"]);
   });
 
-  test("are kept when an empty group becomes classic and comes back with another topology", async () => {
+  test("are kept when an empty group becomes classic, and then a streams group with another topology", async () => {
     const { sim, a } = await started({ "group.initial.rebalance.delay.ms": 0 });
     const member = {
       groupId: "g",

@@ -1,4 +1,4 @@
-/** Streams groups behind their APIs, over a log whose leaders change, and members that say what a test tells them to. */
+/** Simulates streams groups behind their APIs, with leader changes and members that send what the test specifies. */
 import { uuidFromBytes } from "../../../../src/platform/base/branded-id-types.js";
 import { streamsGroupHeartbeat } from "../../../../src/broker/server/api/88-streams-group-heartbeat.js";
 import { streamsGroupDescribe } from "../../../../src/broker/server/api/89-streams-group-describe.js";
@@ -55,7 +55,7 @@ export class StreamsSim extends GroupSim {
     return sim;
   }
 
-  /** Creates a topic, or creates it anew. */
+  /** Creates or recreates a topic. */
   putTopic(name: string, partitions: number): void {
     const id = uuidFromBytes(Buffer.alloc(16, ++this.#topicsMade));
     this.topics = [...this.topics.filter((one) => one.name !== name), { name, id, partitions }];
@@ -120,7 +120,7 @@ export class StreamsSim extends GroupSim {
 
 export const keysOf = (list: readonly TaskIds[]): readonly string[] => eachTask(fromTaskIds(list)).map(keyOf);
 
-/** Named by its process and its thread: "a0". */
+/** A stream thread, named after its process and thread number: "a0". */
 export class Thread {
   epoch = 0;
   tasks: { readonly [role in keyof typeof NO_TASKS]: readonly TaskIds[] } = NO_TASKS;
@@ -168,7 +168,7 @@ export class Thread {
     return "NONE";
   }
 
-  /** It drops its tasks, and will join again. */
+  /** Drops all tasks. The next heartbeat rejoins the group. */
   reset(): void {
     this.epoch = 0;
     this.tasks = NO_TASKS;

@@ -1,4 +1,7 @@
-/** The assignor of streams groups: every task is active once, the work is even, little moves, and no process has a task twice. */
+/**
+ * The streams group assignor: every task is active once, the load is balanced, few tasks move, and no process has a
+ * task twice.
+ */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { assignSticky, type AssignorInput } from "../../../../src/broker/groups/streams/sticky-assignor.js";
@@ -13,7 +16,7 @@ import {
 
 type Targets = ReadonlyMap<string, Tasks>;
 
-/** A member is named by its process and its thread: "a0". */
+/** A member is named after its process and thread number: "a0". */
 interface Application {
   readonly members: readonly string[];
   readonly subtopologies: readonly (readonly [taskCount: number, isStateful: boolean])[];
@@ -44,7 +47,7 @@ const application: fc.Arbitrary<Application> = fc.record({
   standbys: fc.nat(2),
 });
 
-/** Holds for the last of several assignments, each made from the one before. */
+/** Runs `check` on the last of several random assignments, each computed from the previous assignment. */
 function always(check: (now: Application, targets: Targets, before: Targets) => void): void {
   const property = fc.property(fc.array(application, { maxLength: 2 }), application, (earlier, now) => {
     const before = earlier.reduce<Targets>((targets, one) => assign(one, targets), new Map());
@@ -74,7 +77,7 @@ describe("for any previous assignment", () => {
       expect(kept).toHaveLength(had.reduce((sum, count) => sum + Math.min(count, share), withOneMore));
     }));
 
-  test("each stateful task has its standbys, as far as there are processes, and no process has a task twice", () =>
+  test("each stateful task has its standbys if there are enough processes, and no process has a task twice", () =>
     always((now, targets) => {
       const count = Math.min(now.standbys, new Set(now.members.map(processOf)).size - 1);
       const wanted = allTasks(now, { statefulOnly: true }).flatMap((task) => Array<string>(count).fill(task));

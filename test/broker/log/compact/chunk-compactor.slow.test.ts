@@ -17,7 +17,7 @@ beforeAll(() => initCodecs());
 
 const DAY = 86_400_000;
 
-/** What the log knows of a history. */
+/** The state that a log derives from these batches. */
 function stateOf(batches: readonly Uint8Array[]) {
   const producers = new ProducerStateManager();
   const aborted: AbortedTransaction[] = [];
@@ -54,7 +54,7 @@ function pass(batches: readonly Uint8Array[], options: PassOptions = {}) {
   const { indexedTo } = indexed;
   const rules: FilterRules = {
     ...{ nowMs: NOW, deleteRetentionMs: DAY, forgetBelow: end, indexedTo },
-    logEnd: Infinity, // something follows
+    logEnd: Infinity, // no batch is the last one in the log
     isEverywhere: false,
   };
   compactor.begin({ ...rules, ...options });
@@ -159,7 +159,8 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
 test("unchanged batches are copied byte for byte", () => {
   const history = historyOf(3);
   const known = stateOf(history.batches);
-  const { left } = pass(pass(history.batches).left, { known }); // markers without data have their time by now
+  // after two passes, markers without data have a delete horizon
+  const { left } = pass(pass(history.batches).left, { known });
   const again = pass(left, { known });
   expect(again.facts.changed).toBe(false);
   expect(Buffer.concat(again.left).equals(Buffer.concat(left))).toBe(true);
@@ -178,7 +179,7 @@ test("records without a key are removed, and are counted", () => {
 test.each([
   ["a tombstone", { key: Buffer.from("k"), value: null }],
   ["a record without a key", { key: null, value: Buffer.from("v") }],
-])("%s stays at the log's end until something follows", (_, last) => {
+])("%s is kept while it is at the end of the log", (_, last) => {
   const first = buildBatch([{ key: Buffer.from("k"), value: Buffer.from("v"), timestamp: NOW }]);
   const second = buildBatch([{ ...last, timestamp: NOW }]);
   stampBase(second, 0, { offset: 1, epoch: 0 });

@@ -1,4 +1,4 @@
-/** Compaction of a log on a disk: what is left, what crashes leave, who reads and cuts meanwhile. */
+/** Compaction of a log on disk: the result, crash recovery, and concurrent reads and truncations. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionLimits, CompactionTools, PassReport } from "../../../../src/broker/log/compact/types.js";
@@ -42,7 +42,7 @@ async function compact(
   tools = TOOLS,
 ): Promise<PassReport | null> {
   await synced(log);
-  await turns(200); // the indexes of closed segments follow
+  await turns(200); // lets the indexes of closed segments be written
   return log.compaction.run({ nowMs: NOW, upTo: log.end, forgetBelow: log.end, ...limits }, tools);
 }
 
@@ -54,7 +54,10 @@ const activeFrom = (disk: MemoryDisk): number =>
       .map((name) => Number.parseInt(name, 10)),
   );
 
-/** All that the model says of the closed part, and every record of the rest. */
+/**
+ * Checks that the log matches the model: the last value of each key below `to`, and every committed record from `to`
+ * on.
+ */
 function checkContents(log: PartitionLog, history: History, to: number): void {
   const { records } = contentsOf(readAll(log));
   const closed = records.filter((one) => one.offset < to);
@@ -89,7 +92,8 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
     const log = await openLog(directory, SMALL);
     write(log, history);
     const before = { epochs: log.inspect().epochs, producers: [...log.producers()] };
-    const report = await compact(log, { forgetBelow: log.end / 2 }); // a replica may have to ask where an epoch has ended
+    // a replica may need to look up an epoch's end offset
+    const report = await compact(log, { forgetBelow: log.end / 2 });
     expect(report?.ended).toBeNull();
     expect(report?.bytesAfter).toBeLessThan((report?.bytesBefore ?? 0) / 2);
     const to = report?.indexedTo ?? 0;
@@ -142,7 +146,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
       const limits = { nowMs: NOW, upTo: log.end, forgetBelow: log.end };
       log.compaction.run(limits, TOOLS).then(
         (found) => (report = found),
-        () => undefined, // of the dead
+        () => undefined, // ignores errors of the killed process
       );
       for (let turn = 0; turn < crashAt && report === undefined; turn++) await turns(1);
       done = report !== undefined;

@@ -1,4 +1,4 @@
-/** Followers of a compacted log: what they copy has gaps, and must open again after any crash. */
+/** Followers of a compacted log copy batches with offset gaps, and their logs must reopen after any crash. */
 import { beforeAll, expect, test } from "vitest";
 import { epoch, offset } from "../../../../src/platform/base/branded-id-types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
@@ -93,7 +93,7 @@ test("a follower that is truncated below the compacted offset fetches the whole 
   await synced(before);
   first.kill();
   const life = new Incarnation(disk);
-  const follower = await openLog(await life.open(), SMALL); // it knows after a start too
+  const follower = await openLog(await life.open(), SMALL); // the compacted offset survives a restart
   await follower.truncateTo(offset(follower.end - 1));
   expect([follower.start, follower.end]).toEqual([0, 0]);
   while (follower.end < leader.end) copySome(leader, follower, 3000);

@@ -1,4 +1,7 @@
-/** A pass that is cut short at any call to the World: by a kill, or by a loss of power after which names of files have come back in any order. */
+/**
+ * Interrupts a compaction pass at each call to the World, by a kill or by a power loss that persists directory changes
+ * in any order.
+ */
 import { beforeAll, expect, test } from "vitest";
 import { jobs } from "../../../../src/node/simulation-worker-jobs.js";
 import { epoch, nodeId } from "../../../../src/platform/base/branded-id-types.js";

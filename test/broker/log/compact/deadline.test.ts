@@ -1,4 +1,4 @@
-/** When an idle log is compacted again after a restart. */
+/** Scheduling of the next compaction pass of an idle log after a restart. */
 import { expect, test } from "vitest";
 import { CLEANED } from "../../../../src/broker/log/directory/checkpoint-file.js";
 import { epoch } from "../../../../src/platform/base/branded-id-types.js";
@@ -45,7 +45,7 @@ async function compactedOnce(): Promise<MemoryDisk> {
   return disk;
 }
 
-test("a tombstone keeps its deadline across a restart, and the log is read neither before nor again", async () => {
+test("a tombstone keeps its deadline across a restart, and the log is read only once, at the deadline", async () => {
   const disk = await compactedOnce();
   const { life, log, isDue, compact } = await open(disk);
   expect([DAY_MS - 1, DAY_MS, DAY_MS + 1].map(isDue)).toEqual([false, true, true]);

@@ -1,4 +1,7 @@
-/** Random histories of a compacted partition, and what must be left of them: transactions that commit and abort, tombstones, every codec, several leader epochs. */
+/**
+ * Random histories of a compacted partition and their expected contents: committed and aborted transactions,
+ * tombstones, every codec, several leader epochs.
+ */
 import { CODECS, readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch, type NewRecord } from "../../../../src/protocol/records/build-batch.js";
 import { buildMarker, readControlRecord } from "../../../../src/protocol/records/control-records.js";
@@ -20,14 +23,14 @@ interface Producer {
   sequence: number;
   open: boolean;
   readonly transactional: boolean;
-  /** Of its open transaction. */
+  /** The records of this producer's open transaction. */
   pending: Written[];
 }
 
-/** Writes a history batch by batch, as a leader would, and knows what it means. */
+/** Writes a history batch by batch, as a leader would, and tracks the expected contents. */
 export class History {
   readonly batches: Uint8Array[] = [];
-  /** All that was committed, in order. */
+  /** All committed records, in commit order. */
   readonly committed: Written[] = [];
   readonly aborted = new Set<number>();
   readonly markers = new Map<number, "commit" | "abort">();
@@ -49,7 +52,7 @@ export class History {
     }));
   }
 
-  /** One more batch: data of some producer, or the end of a transaction. */
+  /** Appends one batch: a producer's data or a transaction marker. */
   step(): void {
     if (this.draw(15) === 0) this.leaderEpoch++;
     const producer = this.draw(4) === 0 ? null : (this.#producers[this.draw(this.#producers.length)] ?? null);
@@ -57,7 +60,7 @@ export class History {
     this.#data(producer);
   }
 
-  /** Ends what is open. */
+  /** Ends all open transactions. */
   settle(): void {
     for (const producer of this.#producers) if (producer.open) this.finish(producer, this.draw(2) === 0);
   }
@@ -109,7 +112,7 @@ export class History {
     return base;
   }
 
-  /** The last value of each key below `to`, tombstones too. */
+  /** The last value of each key below `to`, including tombstones. */
   last(to = Infinity): Map<string, Written> {
     const last = new Map<string, Written>();
     for (const one of this.committed) if (one.offset < to) last.set(one.key, one);
@@ -123,7 +126,7 @@ export interface Found {
   readonly headers: readonly ReturnType<typeof readBatchHeader>[];
 }
 
-/** What is in a log's bytes. */
+/** Decodes the contents of a log. */
 export function contentsOf(bytes: Uint8Array): Found {
   const records: Written[] = [];
   const markers = new Map<number, string>();

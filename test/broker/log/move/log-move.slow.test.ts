@@ -20,7 +20,10 @@ function historyOf(seed: number, batches: number): History {
   return history;
 }
 
-/** The log has exactly the history's batches between its start and its end, and knows their aborted transactions. */
+/**
+ * Checks that the log has exactly the history's batches between its start and end offsets, and their aborted
+ * transactions.
+ */
 function expectPrefix(log: PartitionLog, history: History): void {
   const wanted = history.batches.filter((batch) =>
     headersOf(batch).every(({ base, last }) => last >= log.start && base < log.end),
@@ -150,7 +153,7 @@ describe("a log that moves from disk to disk", () => {
     expect([...homes].sort()).toEqual([A, B]);
   });
 
-  test.each(seeds(1))("loses nothing when either disk fails at any time, and comes back, seed %i", async (seed) => {
+  test.each(seeds(1))("loses nothing when either disk fails at any time and then recovers, seed %i", async (seed) => {
     const draw = drawsFrom(seed);
     const history = historyOf(seed, 60);
     const outcomes = new Set<string>();
@@ -288,7 +291,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test("takes a log off a disk that has no byte free", async () => {
+  test("moves a log off a completely full disk", async () => {
     const { sim, machine, node, only } = await slow();
     machine.disk.volume("/a").leaveFree(0);
     await node.moveTo(B);

@@ -70,7 +70,7 @@ export function take(log: PartitionLog, batch: Uint8Array): void {
   log.requestSync();
 }
 
-/** The folders on all disks that work, without their digits. */
+/** Lists the directories on all working disks, without the hexadecimal ids in their names. */
 export function foldersOn(machine: Machine): readonly string[] {
   return PATHS.flatMap((path) => {
     const folder = machine.disk.tree.find(path);

@@ -1,4 +1,4 @@
-/** When brokers compact which logs, and what they may forget. */
+/** When brokers compact which logs, and when they may remove tombstones. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionBacklog } from "../../../../src/broker/log/compact/log-compaction.js";
@@ -117,7 +117,7 @@ describe("brokers", () => {
       if (log === undefined) throw new Error("no log");
       return (await cluster.consume(1, topicId)).filter((value) => value.trim() === "").length;
     };
-    expect(await keysAt()).toBe(1); // the tombstone: broker 2 has the value still
+    expect(await keysAt()).toBe(1); // the tombstone remains, because broker 2 still has the value
     await cluster.start(2);
     await cluster.until(() => cluster.partition(topicId).isr.length === 2, "it is back");
     for (let round = 5; round < 10; round++) {
@@ -142,7 +142,7 @@ describe("brokers", () => {
     expect(await tombstones()).toBe(0);
     const { last } = cluster.broker(1).manager.compaction;
     await cluster.sim.sleep(60_000);
-    expect(cluster.broker(1).manager.compaction.last).toBe(last); // and then it rests
+    expect(cluster.broker(1).manager.compaction.last).toBe(last); // no further compaction pass runs
   });
 
   test("keep the age of a compacted segment without timestamps across a restart", async () => {
@@ -173,12 +173,12 @@ describe("brokers", () => {
       file.writeAt(100, [Buffer.from("damage")]);
       file.close();
       cluster.settings.set("log.cleaner.enable", 1);
-      if (times > 1) await cluster.sim.sleep(600_000); // a log whose pass has failed is left alone for so long
+      if (times > 1) await cluster.sim.sleep(600_000); // the backoff after a failed compaction pass
       await cluster.until(() => coordination.lost.length === times, "the controller is told");
       expect(held(2)?.corruptFrom).not.toBeNull();
       await cluster.sim.sleep(2_000);
       expect(held(2)?.log.end, "nothing goes while somebody may count on it").toBe(60);
-      cluster.fence(2); // as the controller does, and takes it back
+      cluster.fence(2); // simulates the controller, which fences the broker and then lets it register again
       cluster.registerAgain(2);
       await cluster.until(() => cluster.partition(topicId).isr.length === 2, "it is in sync again");
       expect(held(2)?.corruptFrom).toBeNull();

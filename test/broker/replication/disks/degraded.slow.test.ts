@@ -1,4 +1,4 @@
-/** Brokers that keep running with a slow disk, or behind a firewall: who leads, who is in sync, and what operators see. */
+/** Brokers that keep running with a slow disk or behind a firewall: leadership, the ISR, and what operators see. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
@@ -64,7 +64,7 @@ test("only replicas on the slower of two disks leave the ISR, status names the d
   await stage.expectAllRecords();
 });
 
-test("a slow replica takes the place of one that fails", async () => {
+test("a slow replica replaces a failed replica", async () => {
   await start(1);
   stage.cluster.node(2).machine.disk.syncDelayMs = 500;
   await writeFor(35_000);
@@ -158,7 +158,7 @@ test("a disk stall of 15 s changes nothing", async () => {
   expect(stage.partitions()).toEqual(before);
 });
 
-/** Other brokers cannot connect to this one. */
+/** Blocks connections from other brokers to this broker. */
 function block(id: number): void {
   stage.sim.network.watch = ({ port, to, dialler }) =>
     port === BROKER_PORT && to === `n${id}` && /^n\d$/.test(dialler) && dialler !== to ? 1e6 : 0;

@@ -12,7 +12,7 @@ afterEach(async () => {
   await stage.end();
 });
 
-/** Disk /b of broker 2 fails under twelve partitions. @returns those that it had */
+/** Fails disk /b of broker 2 in a cluster with twelve partitions. @returns the partitions that were on the disk */
 async function failed(): Promise<readonly number[]> {
   stage = await DiskCluster.make(3);
   await stage.create("t", 12, 3);

@@ -1,9 +1,9 @@
-/** Disks below their reserve: who leads, who is in sync, and what producers get. */
+/** Disks whose free space is below the reserve: leadership, the ISR, and the errors that producers get. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskCluster } from "./stage.js";
 
-/** Of 1 GiB the reserve is 51 MiB: internal topics still have room. */
+/** A 1 GiB disk has a reserve of 51 MiB. With this much free space, internal topics can still be written. */
 const LITTLE = 30 * 2 ** 20;
 
 let stage: DiskCluster;
@@ -14,7 +14,8 @@ afterEach(async () => {
 
 async function leave(bytes: number, ...ids: readonly number[]): Promise<void> {
   for (const id of ids) for (const path of ["/a", "/b"]) stage.volume(id, path).leaveFree(bytes);
-  if (bytes < Infinity) await Promise.all(ids.map((id) => stage.replicas(id).describeDirectories())); // an idle broker does not look
+  // an idle broker does not measure its free space
+  if (bytes < Infinity) await Promise.all(ids.map((id) => stage.replicas(id).describeDirectories()));
 }
 
 async function start(): Promise<void> {
@@ -23,7 +24,7 @@ async function start(): Promise<void> {
   await stage.write();
 }
 
-/** The outcome of a produce request to the leader of t-0; both refusals come before the records are looked at. */
+/** The outcome of a produce request to the leader of t-0. Both rejections happen before the records are validated. */
 async function refusal() {
   const options = { acks: -1, timeoutMs: 1_000, transactionalId: null, internalTopics: false, zstd: true } as never;
   const item = { ref: { topic: "t", partition: 0 }, records: null };
@@ -35,7 +36,7 @@ test("a broker with a full disk hands over leadership, leaves the ISR, and accep
   await leave(LITTLE, 2);
   await stage.until("it has left", () => stage.partitions().every((p) => p.leader !== 2 && !p.isr.includes(nodeId(2))));
   const bytes = () => [...stage.replicas(2).held].reduce((sum, { log }) => sum + log.bytes, 0);
-  await stage.sim.sleep(100); // until it knows
+  await stage.sim.sleep(100); // lets broker 2 learn of the ISR change
   const before = bytes();
   await stage.write();
   await stage.sim.sleep(2_000);
@@ -81,7 +82,7 @@ test("when all disks are full, leaders do not move, records can be read, and pro
   await stage.expectAllRecords();
 });
 
-test("full replicas come back into the ISR after a crash of all brokers, so that everything can be read", async () => {
+test("replicas on full disks rejoin the ISR after all brokers crash, so that all records can be read", async () => {
   await start();
   await leave(LITTLE, 1, 2, 3);
   await stage.sim.sleep(1_000);
@@ -91,7 +92,7 @@ test("full replicas come back into the ISR after a crash of all brokers, so that
   await stage.expectAllRecords();
 });
 
-test("a leader with disk space rejects records while a follower that it needs has none", async () => {
+test("a leader with disk space rejects records while a follower that it needs has a full disk", async () => {
   await start();
   const leader = stage.leaderOf("t", 0);
   const followers = [1, 2, 3].filter((id) => id !== leader);
@@ -102,7 +103,7 @@ test("a leader with disk space rejects records while a follower that it needs ha
   const message = expect.stringContaining(`free disk space on broker ${needed} is below the reserve`) as string;
   expect(await refusal()).toMatchObject({ error: "KAFKA_STORAGE_ERROR", message });
 
-  // A controller of an older build would never take the mark back.
+  // A controller of an older build would never clear the full-disk condition.
   Object.assign(stage.replicas(leader ?? -1).parts.coordination, { keepsConditions: false });
   expect(await refusal()).toMatchObject({ error: "INVALID_RECORD" });
 });

@@ -191,7 +191,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await expectRecoveryWith(["/b", "/data/x", "/data/y"]);
   });
 
-  test("of several missing directories, each brings back its own partitions and no others", async () => {
+  test("each of several missing directories restores its own partitions and no others when it returns", async () => {
     await start(3, 2, SETTINGS);
     await restartWith(2, ["/data/x", "/data/y"]);
     await stage.inSync();
@@ -264,7 +264,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await expectRecoveryWith(["/a", "/b"]);
   });
 
-  test("a disk that fails while a log is created on it leaves the registration", async () => {
+  test("a disk that fails while a log is created on it is removed from the broker's registration", async () => {
     await start(1, 1, { "cordoned.log.dirs": "/a" });
     const { directories } = stage.replicas(1);
     const place = directories.assignDirectory.bind(directories);
@@ -301,7 +301,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await stage.expectAllRecords();
   });
 
-  test("a disk that fails while a log is deleted from it leaves the registration", async () => {
+  test("a disk that fails while a log is deleted from it is removed from the broker's registration", async () => {
     await start(2, 2, SETTINGS);
     const directory = stage.replicas(2).directories.byPath("/b");
     if (directory === null) throw new Error("/b is offline");

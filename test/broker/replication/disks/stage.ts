@@ -1,4 +1,4 @@
-/** A cluster in simulated time whose nodes have two data disks each, beside the one with the metadata. */
+/** A cluster in simulated time whose nodes each have two data disks in addition to the metadata disk. */
 import { expect } from "vitest";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { consume } from "../../../../src/tools/records/consume.js";
@@ -11,7 +11,7 @@ import { LiveCluster } from "../../../node/live-cluster.js";
 const DISK_BYTES = 2 ** 30;
 
 export class DiskCluster extends LiveCluster {
-  /** What was acknowledged, by topic. */
+  /** The acknowledged values, by topic. */
   readonly #written = new Map<string, string[]>();
 
   static async make(nodes: number, settings: { readonly [name: string]: string } = {}): Promise<DiskCluster> {
@@ -32,7 +32,7 @@ export class DiskCluster extends LiveCluster {
     return broker.services.replicas;
   }
 
-  /** The partitions that a broker has in a folder. */
+  /** The partitions that a broker has in a log directory. */
   held(id: number, path: string, topic = "t"): readonly number[] {
     const replicas = this.replicas(id);
     const there = [...replicas.held].filter(({ log }) => replicas.directories.of(log).path === path);
@@ -55,7 +55,7 @@ export class DiskCluster extends LiveCluster {
     await this.until("all logs are open", () => count().length === partitions * replicas);
   }
 
-  /** Records with so many keys that each partition gets some. */
+  /** Writes records with enough distinct keys to reach every partition. */
   async write(topic = "t", count = 60, keys = Infinity): Promise<void> {
     const before = this.#written.get(topic) ?? [];
     const values = Array.from({ length: count }, (_, i) => String(before.length + i));
@@ -89,7 +89,7 @@ export class DiskCluster extends LiveCluster {
     );
   }
 
-  /** Takes a node's disk out, and leaves an empty folder. @returns what puts it back */
+  /** Unmounts a node's disk, leaving an empty directory. @returns a function that mounts the disk again */
   unmount(id: number, path: string): () => void {
     const { tree } = this.cluster.node(id).machine.disk;
     const { entries } = tree.root;
@@ -103,7 +103,7 @@ export class DiskCluster extends LiveCluster {
     Object.assign(this.cluster.node(id).config, { dataDirectories: paths });
   }
 
-  /** @param meanwhile runs while it is stopped */
+  /** @param meanwhile runs while the node is stopped */
   async restart(id: number, meanwhile: () => unknown = () => undefined): Promise<void> {
     const node = this.cluster.node(id);
     node.stop();

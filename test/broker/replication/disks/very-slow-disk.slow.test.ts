@@ -86,7 +86,7 @@ test.each([
   ["raft", 3_400],
   ["zookeeper", 0],
   ["zookeeper", 2_500],
-])("a stall of all disks blames none, even if they recover in turn (%s, after %i ms)", async (mode, afterMs) => {
+])("no disk is marked slow if all stall, even if they recover one by one (%s, after %i ms)", async (mode, afterMs) => {
   await start({ mode });
   const atMs = stage.sim.nowMs + afterMs;
   stage.sim.at(atMs, () => setSyncMs(IDS, 2_000));
@@ -96,7 +96,7 @@ test.each([
   expect(slowDisks()).toBe(0);
 });
 
-test("a disk is not blamed while the others hang in one fsync", async () => {
+test("a disk is not marked slow while the other disks hang in one fsync", async () => {
   await start();
   setSyncMs(IDS, 8_000);
   setSyncMs([leader()], 1_100);

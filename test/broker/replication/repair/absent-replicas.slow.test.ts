@@ -1,4 +1,4 @@
-/** No timeout discards what only a replica that is away, or the bucket, still has. */
+/** No timeout discards data that only an offline replica or the bucket still has. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
 import { RepairSources } from "../../../../src/broker/replication/repair/repair-sources.js";
@@ -56,8 +56,10 @@ const statusText = async (stage: TieredStage) => (await stage.withClient(3, (cli
 const repaired = (stage: TieredStage, id = 1) =>
   stage.until("it is repaired", () => !stage.replica(id).log.repair.isNeeded);
 
-describe("a leader without the producers of deleted batches", () => {
-  /** Offset 0 is a batch of producer 7, and 1 begins a transaction. Broker 2 is down, and has the only snapshot. */
+describe("a leader that lacks the producer state of deleted batches", () => {
+  /**
+   * Offset 0 is a batch of producer 7, and offset 1 begins a transaction. Broker 2 is down, and has the only snapshot.
+   */
   async function waiting(beforeStop?: (stage: TieredStage) => Promise<void>): Promise<TieredStage> {
     const stage = await TieredStage.make(UNTIERED, [1, 2]);
     await stage.write(1, of(7));
@@ -80,20 +82,20 @@ describe("a leader without the producers of deleted batches", () => {
     expect([...stage.replica(1).log.producers(0)].flatMap(({ openSince }) => openSince ?? [])).toEqual([1]);
   }
 
-  test("rejects retries and read_committed until the replica that has them returns", async () => {
+  test("rejects retries and read_committed until the replica that has the state returns", async () => {
     const stage = await waiting();
     expect(retry(stage)).toMatchObject({ error: "NOT_ENOUGH_REPLICAS" });
     expect(await stage.fetch({ t: 4 })).toMatchObject([{ error: "KAFKA_STORAGE_ERROR" }]);
     await expectRestored(stage);
   });
 
-  test("gets them from a replica whose own later batches are corrupt", async () => {
+  test("gets the state from a replica whose own later batches are corrupt", async () => {
     const stage = await waiting((one) => suspect(one, 2));
     flip(stage, 2, 4, 1);
     await expectRestored(stage);
   });
 
-  test("derives them from a later snapshot of a replica that lacks the same batch", async () => {
+  test("derives the state from a later snapshot of a replica that lacks the same batch", async () => {
     const stage = await TieredStage.make(UNTIERED, [1, 2]);
     await stage.write(1);
     await stage.write(1, of(7));
@@ -138,7 +140,7 @@ describe("a leader without the producers of deleted batches", () => {
     expect(stage.replica(3).log.parts.state.producers.has(7n)).toBe(true);
   });
 
-  test("names the broker, and continues once that is unregistered", async () => {
+  test("names the awaited broker, and continues once that broker is unregistered", async () => {
     const stage = await waiting();
     const text = await statusText(stage);
     expect(text).toContain("producer state is incomplete: waiting for broker 2");
@@ -194,7 +196,7 @@ describe("a leader without the producers of deleted batches", () => {
     expect(await stage.read(6)).toEqual([6, 7, 8]);
   });
 
-  test("of a tiered topic gets them from the bucket, and waits for it", async () => {
+  test("of a tiered topic waits for the bucket and gets the state from there", async () => {
     const stage = await TieredStage.make({ "local.retention.bytes": "9000" }, [1]);
     await stage.write(1, of(7));
     await stage.write(17);
@@ -215,7 +217,10 @@ describe("a leader without the producers of deleted batches", () => {
 });
 
 describe("an elected replica with a hole after a power loss", () => {
-  /** Each replica lacks another committed batch. One is elected, and the other fails before it has supplied any. */
+  /**
+   * Each replica lacks a different committed batch. One replica is elected, and the other fails before it has supplied
+   * any batch.
+   */
   async function elected() {
     const stage = await TieredStage.make(UNTIERED, [1, 2]);
     await stage.write(4);

@@ -33,7 +33,10 @@ async function corrupt(stage: TieredStage, id: number, batches: number[]): Promi
   disk.tree.makeDurable();
 }
 
-/** Offset 0 begins a transaction, 1 is a batch of producer 7, and 2 commits. The last two are corrupt on `id`. */
+/**
+ * Offset 0 begins a transaction, offset 1 is a batch of producer 7, and offset 2 commits. The last two batches are
+ * corrupt on broker `id`.
+ */
 async function corrupted(replicas: number[], id: number): Promise<TieredStage> {
   const stage = await TieredStage.make(UNTIERED, replicas);
   await stage.write(1, { ...of(1), transactional: true });
@@ -95,7 +98,7 @@ test.each(["answers", "restarts"])(
     await stage.deleteRecords(3);
     stage.cluster.node(2).start();
     if (leader === "restarts") {
-      // The repair has then sealed the segment, and must ask again.
+      // The repair has then sealed the segment, and must request the producer state again.
       await stage.until("it has rolled", () => stage.isReady(2) && stage.replica(2).log.segments.length > 1);
       stage.cluster.node(1).machine.crash();
       const backMs = stage.wallMs + 3_000;

@@ -19,8 +19,8 @@ afterEach(async () => {
 });
 
 /**
- * For each batch: a leader epoch, "torn", "compacted" for a gap, or "diverged" for another batch of epoch 0. The log
- * ends after the last.
+ * Describes each batch: a leader epoch, "torn", "compacted" for a gap, or "diverged" for a different batch of epoch 0.
+ * The log ends after the last entry.
  */
 type Damage = readonly (number | "torn" | "compacted" | "diverged")[];
 
@@ -67,7 +67,10 @@ async function afterPowerLoss(...logs: readonly Damage[]): Promise<readonly numb
 }
 
 const AMBIGUOUS = [0, 0, 1, 0, 1, 1];
-/** The holder's log, the other log, and the resulting epochs, unless they depend on which replica is elected. */
+/**
+ * Each case has the log with the last copy, the other log, and the resulting epochs (null if they depend on which
+ * replica is elected).
+ */
 const CASES: readonly (readonly [string, Damage, Damage, readonly number[] | null])[] = [
   ["the other copy is torn", AMBIGUOUS, [0, 0, "torn", 1, 1, 1], [0, 0, 1, 1, 1, 1]],
   ["both other copies are torn", AMBIGUOUS, [0, 0, "torn", "torn", 1, 1], [0, 0, 1, 1, 1, 1]],
@@ -81,16 +84,19 @@ const CASES: readonly (readonly [string, Damage, Damage, readonly number[] | nul
   ["torn batches surround it", [0, "torn", 64, "torn", 1, 1], [0, 0, "torn", 0, 1, 1], [0, 0, 0, 0, 1, 1]],
 ];
 
-describe.each(["first", "second"])("the %s replica has the last copy of a batch with a doubted epoch", (holder) => {
-  test.each(CASES)("it is kept if %s", async (_, held, other, epochs) => {
-    const ids = await (holder === "first" ? afterPowerLoss(held, other) : afterPowerLoss(other, held));
-    await stage.sim.sleep(30_000);
-    await stage.inSync(2);
-    expect(await values()).toEqual(VALUES);
-    const found = ids.map((id) => batchesOn(id).map((batch) => readBatchHeader(batch).leaderEpoch));
-    expect(found).toEqual(ids.map(() => epochs ?? found[0]?.toSorted()));
-  });
-});
+describe.each(["first", "second"])(
+  "the %s replica has the last copy of a batch with a suspect leader epoch",
+  (holder) => {
+    test.each(CASES)("the batch is kept if %s", async (_, held, other, epochs) => {
+      const ids = await (holder === "first" ? afterPowerLoss(held, other) : afterPowerLoss(other, held));
+      await stage.sim.sleep(30_000);
+      await stage.inSync(2);
+      expect(await values()).toEqual(VALUES);
+      const found = ids.map((id) => batchesOn(id).map((batch) => readBatchHeader(batch).leaderEpoch));
+      expect(found).toEqual(ids.map(() => epochs ?? found[0]?.toSorted()));
+    });
+  },
+);
 
 const AFTER_GAP: Damage = [0, "compacted", 1, 0, 1, 1];
 
@@ -98,20 +104,20 @@ test.each<[string, Damage[]]>([
   ["there is no other replica", []],
   ["the other copy is torn", [[0, "compacted", "torn", 1, 1, 1]]],
   ["the other log is torn later", [[0, "compacted", 1, 1, "torn", 1]]],
-])("a doubted batch after a compaction gap is kept if %s", async (_, others) => {
+])("a batch with a suspect leader epoch after a compaction gap is kept if %s", async (_, others) => {
   const ids = await afterPowerLoss(AFTER_GAP, ...others);
   await stage.sim.sleep(30_000);
   await stage.inSync(ids.length);
   expect(await values()).toEqual(VALUES.toSpliced(1, 1));
 });
 
-test("a torn tail does not take the doubted batches before it along", async () => {
+test("truncating a torn tail keeps the preceding batches with suspect leader epochs", async () => {
   await afterPowerLoss([0, 0, 0, 1, 0, "torn"]);
   await stage.inSync(1);
   expect(await values()).toEqual(VALUES.slice(0, 5));
 });
 
-test("an only replica keeps a batch with a doubted epoch, even while it cannot rewrite the segment", async () => {
+test("a sole replica keeps a batch with a suspect leader epoch, even while it cannot rewrite the segment", async () => {
   const splice = vi.spyOn(LogRepair.prototype, "splice").mockRejectedValue(new DiskFault("full", SEGMENT, "no space"));
   await afterPowerLoss(AMBIGUOUS);
   await stage.sim.sleep(20_000);

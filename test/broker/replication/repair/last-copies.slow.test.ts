@@ -108,7 +108,8 @@ test("a hole that hides a new leader epoch is not filled with a diverged batch t
     return [...batches.slice(0, 6), first];
   });
   await stage.inSync(2);
-  expect(await values()).toEqual([...VALUES, "retried"]); // once: the election is repeated, and `b` wins it
+  // the record appears only once: the election is repeated, and `b` wins
+  expect(await values()).toEqual([...VALUES, "retried"]);
 });
 
 test("a hole is not filled by a guess if two replicas have different batches for it", async () => {
@@ -124,7 +125,8 @@ test("a hole is not filled by a guess if two replicas have different batches for
     await stage.inSync(3);
   }
   await write(ids, "newest");
-  // `b` led the epoch in between without offset 5, and wrote another batch there. The third replica has the right one.
+  // `b` led the intermediate epoch without offset 5, and wrote a different batch there. The third replica has the
+  // correct batch.
   await afterPowerLoss(ids, (id, batches) => {
     if (id === a) return batches.with(5, torn(batches[5]));
     diskOf(id).tree.unlink("/data/t-0/leader-epoch-checkpoint");
@@ -190,7 +192,7 @@ test("an elected replica accepts a batch above the high watermark of a source in
   const [a, b] = await written();
   await restart(a);
   await write([a, b], "newest");
-  // An election after a power loss leaves no other replica in the ISR, so the repair is told otherwise.
+  // An election after a power loss leaves no other replica in the ISR, so the test gives the repair a full ISR.
   const batches = Reflect.get(RepairSources.prototype, "batches");
   vi.spyOn(RepairSources.prototype, "batches").mockImplementation(function (this: RepairSources, ...args) {
     const { partition } = this.parts;

@@ -1,6 +1,6 @@
 /**
- * A bad sector hid the last batches of a segment, so the log continued at their offsets in the next one. Then the sector
- * becomes readable again, and the two files overlap. The tests create that state by appending to a sealed file.
+ * A bad sector hid the last batches of a segment, so the log reused their offsets in the next segment. When the sector
+ * becomes readable again, the two files overlap. The tests create that state by appending to a sealed file.
  */
 import { expect, onTestFinished, test } from "vitest";
 import { FIELD_AT } from "../../../../src/protocol/records/batch.js";

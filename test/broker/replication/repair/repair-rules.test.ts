@@ -32,7 +32,7 @@ describe("another replica's batches", () => {
     ["they may be uncommitted, but nothing else is left", DIVERGED, { takesUncommitted: true }],
     ["they are complete in a compacted topic", { records: full(10) }, { isCompacted: true }],
     ["the logs were compacted only below the range", { compactedTo: 10 }, { compactedTo: 10 }],
-  ])("are taken if %s", (_, reply, wanted = {}) => {
+  ])("are accepted if %s", (_, reply, wanted = {}) => {
     expect(assessReply({ ...WANTED, ...wanted }, { ...REPLY, ...reply })).toMatchObject({ is: "batches", next: 20 });
   });
 
@@ -52,7 +52,7 @@ describe("another replica's batches", () => {
     expect(assessReply({ ...WANTED, ...wanted }, { ...REPLY, ...reply })).toMatchObject({ is });
   });
 
-  test("are a last resort if the logs are equal, but we have guessed a later epoch", () => {
+  test("are a last resort if the logs are equal but the local replica has guessed a later epoch", () => {
     const reply = { ...REPLY, records: batch(10, 20, 2) };
     const lastResort = { ...WANTED, takesDoubted: true };
     expect(assessReply(WANTED, reply)).toEqual({ is: "absent", hasDoubted: true });
@@ -60,7 +60,7 @@ describe("another replica's batches", () => {
     expect(assessReply(lastResort, { ...reply, anchorEpoch: 2 })).toEqual({ is: "absent" });
   });
 
-  test("are taken only up to a gap", () => {
+  test("are accepted only up to a gap", () => {
     const records = Buffer.concat([batch(10, 12), batch(13, 20)]);
     expect(assessReply(WANTED, { ...REPLY, records })).toMatchObject({
       is: "batches",
@@ -207,7 +207,7 @@ describe("a range that no replica has supplied", () => {
     expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
   });
 
-  test("is not refetched while the leader may still supply an earlier one", () => {
+  test("is not refetched while the leader may still supply an earlier range", () => {
     const gap = (base: number, answer: Answer) => ({
       base,
       next: base + 5,

@@ -31,7 +31,7 @@ const eventsOf = (id: number, kind: string) =>
     .map(({ facts }) => facts)
     .filter((facts) => facts.kind === kind);
 
-/** @returns the replicas, the leader first, and the bytes that each has */
+/** @returns the replicas, leader first, and the bytes of their identical logs */
 async function written(
   configs: readonly (readonly [string, string])[] = [],
   segmentBytes = 1024,
@@ -113,7 +113,7 @@ describe("corruption that is found while running", () => {
     expect(await offsets()).toEqual([...ALL, 9]);
   });
 
-  test("keeps a batch that no replica has corrupt, and repairs the others around it", async () => {
+  test("stays marked for a batch that is corrupt on every replica, while adjacent batches are repaired", async () => {
     const { a, ids } = await written([], 1 << 20);
     for (const id of ids) stage.flip(id, { batch: 4, ...IN_RECORD });
     for (const batch of [3, 5]) stage.flip(a, { batch, ...IN_RECORD });
@@ -128,7 +128,7 @@ describe("corruption that is found while running", () => {
     await expectIdentical(ids, stage.bytesOf(a));
   });
 
-  test("can be given up once the replica with the only intact copy is unregistered", async () => {
+  test("can be discarded once the replica with the only intact copy is unregistered", async () => {
     const { a, b, c } = await written();
     await stage.stopNode(c);
     for (const id of [a, b]) remove(id, 2);
@@ -176,7 +176,7 @@ describe("missing oldest files", () => {
     ]);
   });
 
-  test("are awaited while a replica is down, until an operator gives them up", async () => {
+  test("are awaited while a replica is down, until an operator discards them", async () => {
     const { a, b, c } = await written();
     await stage.stopNode(c);
     for (const id of [a, b]) remove(id, 0);
@@ -212,7 +212,7 @@ test("corruption that every replica finds at startup is repaired, and writes con
   expect(await offsets()).toEqual([...ALL, 9]);
 });
 
-test("a follower with a range that nobody can supply catches up, and rejoins the ISR", async () => {
+test("a follower with a range that no replica can supply catches up, and rejoins the ISR", async () => {
   const { a, b, c } = await written([], 1024, { "replica.fetch.max.bytes": "1024" });
   await stage.stopNode(b, "clean");
   await stage.write(...Array.from({ length: 100 }, () => VALUE));
@@ -352,7 +352,7 @@ test.each([1024, 1 << 20])(
     const bytes = stage.bytesOf(leader);
     const log = replicaOn(leader)?.log;
     const bases = log?.segments.map(({ base }) => base) ?? [];
-    log?.repair.parts.appender.roll(); // no later batch tells an epoch, and a snapshot has the producers
+    log?.repair.parts.appender.roll(); // so that no later batch reveals an epoch, and a snapshot has the producer state
     for (const id of [...others, leader]) await stage.stopNode(id, "clean");
     stage.cluster.node(leader).machine.disk.tree.unlink("/data/t-0/leader-epoch-checkpoint");
     remove(leader, ...bases);
@@ -473,7 +473,7 @@ test("the scrub rebuilds a transaction index that was removed together with its 
   expect(aborted()).toMatchObject([{ firstOffset: 9, lastOffset: 10 }]);
 });
 
-describe("the producers of deleted batches", () => {
+describe("the producer states of deleted batches", () => {
   const batch = () => {
     const record = { key: null, value: Buffer.from("once"), timestamp: stage.wallMs };
     return buildBatch([record], { producer: { id: 7_000n, epoch: 0, sequence: 0 } });

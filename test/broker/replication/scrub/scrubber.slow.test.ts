@@ -34,7 +34,10 @@ const completion = () => stage.until("a pass is complete", () => scrub().last);
 const set = (name: string, value: string) =>
   stage.run((client) => incrementalAlterConfigs(client, [{ type: "broker", name: "", configs: [[name, value]] }]));
 
-/** One node with a log that takes 50 s to scrub. The pass begins within a few seconds of the return. */
+/**
+ * Starts one node with a log that takes 50 s to scrub. The pass begins within a few seconds after this function
+ * returns.
+ */
 async function withLongLog(settings = {}): Promise<number> {
   stage = await DamagedCluster.make(1, { ...SLOW, ...settings });
   await stage.create(1, SMALL_SEGMENTS);
@@ -43,23 +46,26 @@ async function withLongLog(settings = {}): Promise<number> {
   return stage.bytesOf(1).length;
 }
 
-test.each(["leader", "follower"])("with default settings, a corrupt batch on a %s is repaired unread", async (role) => {
-  stage = await DamagedCluster.make(4);
-  const [leader = 0, follower = 0, other = 0] = await stage.create(3, SMALL_SEGMENTS);
-  await stage.write(...large(4));
-  await sleep(30_000);
-  const id = role === "leader" ? leader : follower;
-  const written = stage.bytesOf(other);
-  stage.flip(id, { batch: 1, byte: 500, bit: 0 });
-  await sleep(20_000);
-  expect(stage.bytesOf(id).equals(written)).toBe(false);
-  await stage.until("the replica is repaired", () => stage.bytesOf(id).equals(written));
-  await stage.inSync(3);
-  const { data, text } = await stage.run(status);
-  expect(data).toMatchObject({ healthy: true, corruptReplicas: [] });
-  expect(data.scrubs.filter(({ repairs }) => repairs > 0)).toMatchObject([{ broker: id, repairs: 1 }]);
-  expect(text).toContain(`note: broker ${id} has completed 1 repair of corrupt records since it started`);
-});
+test.each(["leader", "follower"])(
+  "with default settings, a corrupt batch on a %s is repaired although no client reads it",
+  async (role) => {
+    stage = await DamagedCluster.make(4);
+    const [leader = 0, follower = 0, other = 0] = await stage.create(3, SMALL_SEGMENTS);
+    await stage.write(...large(4));
+    await sleep(30_000);
+    const id = role === "leader" ? leader : follower;
+    const written = stage.bytesOf(other);
+    stage.flip(id, { batch: 1, byte: 500, bit: 0 });
+    await sleep(20_000);
+    expect(stage.bytesOf(id).equals(written)).toBe(false);
+    await stage.until("the replica is repaired", () => stage.bytesOf(id).equals(written));
+    await stage.inSync(3);
+    const { data, text } = await stage.run(status);
+    expect(data).toMatchObject({ healthy: true, corruptReplicas: [] });
+    expect(data.scrubs.filter(({ repairs }) => repairs > 0)).toMatchObject([{ broker: id, repairs: 1 }]);
+    expect(text).toContain(`note: broker ${id} has completed 1 repair of corrupt records since it started`);
+  },
+);
 
 test("a pass reads each byte once at the configured rate, and then pauses", async () => {
   const bytes = await withLongLog();

@@ -1,4 +1,4 @@
-/** Random calls against a model that has no log, with compaction and a new leader between them. */
+/** Compares random calls with a model that has no log, with compactions and leader changes between the calls. */
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { RegistryStage } from "./stage.js";
@@ -33,7 +33,7 @@ class Model {
     return { id, version };
   }
 
-  /** Each id is imported with a text of its own. */
+  /** Each imported id has its own schema text. */
   import(subject: string, version: number, id: number): unknown {
     const schema = `a i${id}?`;
     if (this.rows.some((row) => row.id === id && row.schema !== schema)) return 42205;

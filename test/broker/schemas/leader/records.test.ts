@@ -73,7 +73,7 @@ describe("the records of _schemas", () => {
     ]);
   });
 
-  test("keep the GUID that another registry gave, even when its version is gone", async () => {
+  test("keep the GUID that another registry assigned, even after its version is deleted", async () => {
     const [stage, guid] = [new RegistryStage(), "01010101-0101-0101-0101-010101010101"];
     stored(stage, "s", 1, 4, "a", { md5: Buffer.alloc(16, 1).toString("base64") });
     expect(await stage.ask("POST /subjects/t/versions", "a")).toMatchObject({ id: 4, guid });
@@ -102,14 +102,14 @@ describe("the records of _schemas", () => {
     expect(await stage.ask("POST /subjects/s/versions", "a")).toMatchObject({ id: 2 });
   });
 
-  test("compaction does not bring back an id that another registry gave", async () => {
+  test("compaction does not resurrect an id that another registry assigned", async () => {
     const stage = new RegistryStage();
     stored(stage, "s", 1, 50, "a", { deleted: true });
     await stage.ask("DELETE /subjects/s?permanent=true");
     expect(await compacted(stage).ask("POST /subjects/s/versions", "b")).toMatchObject({ id: 51 });
   });
 
-  test("compaction does not bring back a version whose key had other bytes", async () => {
+  test("compaction does not resurrect a version whose key was encoded differently", async () => {
     const stage = new RegistryStage();
     stage.append({ subject: "s", version: 1, magic: 0, keytype: "SCHEMA" }, { id: 1, schema: "a" });
     await stage.ask("DELETE /subjects/s/versions/1");
@@ -117,7 +117,7 @@ describe("the records of _schemas", () => {
     expect(await compacted(stage).ask("GET /subjects?deleted=true")).toEqual([]);
   });
 
-  test("compaction does not bring back entries that another registry has cleared", async () => {
+  test("compaction does not resurrect entries that another registry has cleared", async () => {
     const stage = new RegistryStage();
     for (const version of [1, 2]) stored(stage, "s", version, version, `a${version}`);
     stored(stage, "t", 1, 3, "b");

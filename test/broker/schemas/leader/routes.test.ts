@@ -5,7 +5,7 @@ import type { RegistryAction, Rights } from "../../../../src/broker/schemas/regi
 import { formatOf } from "../../../../src/protocol/schemas/schema-format-lookup.js";
 import { RegistryStage } from "./stage.js";
 
-/** A call, its body if it has one, and the answer: an error's code, or what the body holds. */
+/** A request line, an optional body, and the expected response: an error code or the contents of the body. */
 type Step = readonly [line: string, answer: unknown] | readonly [line: string, body: unknown, answer: unknown];
 
 async function play(steps: readonly Step[], stage = new RegistryStage(), may?: Rights): Promise<RegistryStage> {
@@ -584,7 +584,7 @@ describe("schemas from another registry", () => {
 });
 
 describe("the broker's memory", () => {
-  test("a full registry takes no new version until one is deleted permanently, even after loading", async () => {
+  test("a full registry accepts no new version until a version is deleted permanently, even after loading", async () => {
     const stage = new RegistryStage();
     stage.bytesMax = 10_000;
     await play([["POST /subjects/s/versions", "a".repeat(10_000), { id: 1 }]], stage);

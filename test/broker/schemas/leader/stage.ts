@@ -1,4 +1,4 @@
-/** A registry's leader on a log in memory, with a clock that the test moves and a schema language of a few lines. */
+/** A schema registry leader on an in-memory log, with a manual clock and a minimal schema language. */
 import { MemoryBudget } from "../../../../src/platform/world/memory-budget.js";
 import { TimeSlices } from "../../../../src/platform/world/time-slices.js";
 import { createRegistryLeader } from "../../../../src/broker/schemas/leader.js";
@@ -56,7 +56,7 @@ export class RegistryStage {
   records: StoredRecord[] = [];
   readonly warnings: string[] = [];
   readonly threads = { started: 0, ended: 0, jobs: 0 };
-  /** Each is awaited before the log takes a batch, or the thread a job. */
+  /** These hooks are awaited before the log appends a batch, and before the parser thread runs a job. */
   beforeWrite: () => unknown = () => undefined;
   beforeJob: () => unknown = () => undefined;
   bytesMax = Infinity;
@@ -82,13 +82,13 @@ export class RegistryStage {
     return { status: response.status, body: isBare ? response.body : JSON.parse(response.body) };
   }
 
-  /** The body, or the error's code. */
+  /** Returns the response body, or the error code. */
   async ask(line: string, body?: unknown, may?: Rights): Promise<unknown> {
     const reply = await this.call(line, body, may);
     return reply.status === 200 ? reply.body : (reply.body as { error_code: number }).error_code;
   }
 
-  /** As another writer does. Objects become JSON. */
+  /** Appends a record as another writer would. Objects are encoded as JSON. */
   append(key: unknown, value: unknown): void {
     const text = (part: unknown) => (typeof part === "string" ? part : JSON.stringify(part));
     const record = { key: text(key), value: value === null ? null : text(value) };
@@ -108,7 +108,7 @@ export class RegistryStage {
     for (const record of this.records) this.#replay(record);
   }
 
-  /** Lets all that waits for no timer run, before and after. */
+  /** Advances the clock. Runs all work that waits for no timer, both before and after. */
   async advance(ms: number): Promise<void> {
     await new Promise(setImmediate);
     this.#nowMs += ms;

@@ -6,7 +6,7 @@ import { RegistryStage } from "./stage.js";
 const { callTimeoutMs: answerMs, parseMs, waitingCalls } = REGISTRY_LIMITS;
 const REGISTER = "POST /subjects/s/versions";
 
-/** @returns the function that lets the writes go on */
+/** @returns a function that resumes the writes */
 function holdWrites(stage: RegistryStage): () => void {
   let release = (): void => undefined;
   const held = new Promise<void>((resolve) => (release = resolve));
@@ -52,7 +52,7 @@ describe("the registry's writes", () => {
     expect(await third).toMatchObject({ id: 2, version: 2 });
   });
 
-  test("are rejected when too many wait", async () => {
+  test("are rejected when too many are queued", async () => {
     const stage = new RegistryStage();
     const release = holdWrites(stage);
     const put = () => stage.call("PUT /config", { compatibility: "FULL" });

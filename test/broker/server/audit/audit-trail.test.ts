@@ -10,7 +10,7 @@ import type { Clock } from "../../../../src/platform/world/clock.js";
 import { EventRing, RING_LIMITS } from "../../../../src/platform/world/event-ring.js";
 import { API_NAMES } from "../../../../src/protocol/wire/supported-apis.js";
 
-test("every API is classified, and those named after a change have a rule", () => {
+test("every API is classified, and each API whose name implies a change has an audit rule", () => {
   expect(Object.keys(AUDIT_RULES).sort()).toEqual([...API_NAMES.values()].sort());
   const exempt = Object.entries(AUDIT_RULES).flatMap(([api, rule]) => (typeof rule === "string" ? [api] : []));
   const changing = /Create|Delete|Alter|Update|Remove|Replace|Elect|Unregister|Import|Voter/;
@@ -57,7 +57,7 @@ function open() {
 const denied = (i: number): Change => ({ resource: `topic:${i}`, outcome: "denied" });
 const applied = (i: number): Change => ({ resource: `topic:${i}`, outcome: "applied" });
 
-test("a denied client's loop is counted, and hides neither other clients nor applied changes", async () => {
+test("a denied client's repeated requests are counted, and hide neither other clients nor applied changes", async () => {
   const { record, events, endWindow } = open();
   expect(await record("loop", 500, () => denied(-1))).toHaveLength(1);
   expect(await record("loop", 500, denied)).toHaveLength(AUDIT_LIMITS.clientLines - 1);

@@ -82,13 +82,13 @@ test("a changed setting is logged with its user and both values, and a validatio
   ]);
 });
 
-test("any broker explains who changed a topic, but only with DESCRIBE on the cluster", async () => {
+test("any broker reports who changed a topic, but only with DESCRIBE on the cluster", async () => {
   await ask("IncrementalAlterConfigs", settings("70000"));
   const { timeline } = await explainPartition(await connect("root", 2), { topic: "orders", partition: 0 });
   expect(JSON.stringify(timeline)).toMatch(/User:root changed the topic from .*Configs: retention.ms/);
   for (const node of [1, 2])
     expect(JSON.stringify(await describeEvents(await connect("reader", node)))).not.toContain("User:root");
-  // An older broker relays `events` without knowing who may see the new kind.
+  // An older broker forwards `events` without knowing which permission the new event kind requires.
   const { request, response } = messagesOf("DescribeEvents");
   const { json } = (await root.askOwn(request, response, { ownOnly: true })) ?? expect.fail("no response");
   expect(JSON.stringify((JSON.parse(Buffer.from(json).toString()) as { events: unknown }).events)).not.toContain(

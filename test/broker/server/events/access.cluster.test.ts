@@ -1,4 +1,4 @@
-/** Who sees which events, in a cluster of `kontiki/testing` with logins and rules. */
+/** Event visibility by permission, in a `kontiki/testing` cluster with authentication and ACLs. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
 import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";

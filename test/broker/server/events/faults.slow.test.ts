@@ -1,4 +1,4 @@
-/** After each fault, any broker that runs tells what happened and why. */
+/** After each fault, any running broker reports what happened and why. */
 import { expect } from "vitest";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
 import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
@@ -64,7 +64,8 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   on.freeze(1);
   await on.until("it is fenced", () => on.isFenced(1));
   const frozen = await ask(on, 2);
-  for (let i = 0; i < 4; i++) expect((await ask(on, 2)).reach(1)).toEqual(["silent", "silent"]); // links time out meanwhile
+  // inter-node connections time out during this loop
+  for (let i = 0; i < 4; i++) expect((await ask(on, 2)).reach(1)).toEqual(["silent", "silent"]);
   expect(frozen.lines).toEqual(
     expect.arrayContaining([
       line(/^leadership moved off node 1 after \d+ ms without a heartbeat$/),
@@ -74,7 +75,7 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   );
   on.resume(1);
   await on.until("it is in sync", () => on.isr().length === 3);
-  // Its controller has applied only now what was decided meanwhile.
+  // The controller on node 1 has only now applied the changes that were committed while it was frozen.
   for (const filter of [{ sinceMs: frozen.nowMs }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
     expect((await ask(on, 2, filter)).lines).not.toContainEqual(
       line(/the cause was recorded only|^node 1 was fenced$/),
@@ -128,7 +129,8 @@ scenario("without a quorum the last node answers, also after its restart", { ...
   await on.until("it leads again", () => on.leader() === 1 && on.isServing(2));
   await on.pass(100);
   const { events } = await ask(on, 2);
-  expect(events.filter((one) => "topics" in one)).toMatchObject([{ kind: "leader-elected", cause: "leaderless" }]); // nothing that was replayed
+  // replayed records produce no events
+  expect(events.filter((one) => "topics" in one)).toMatchObject([{ kind: "leader-elected", cause: "leaderless" }]);
 });
 
 const SHORT_LAG = { ...THREE, settings: { "replica.lag.time.max.ms": "1000", "broker.session.timeout.ms": "9000" } };

@@ -1,4 +1,7 @@
-/** Many clients ask for events at once. Reading full rings takes tens of milliseconds, and the node has heartbeats to answer meanwhile. */
+/**
+ * Many clients request events concurrently. Reading full ring buffers takes tens of milliseconds, and the node must
+ * still answer heartbeats.
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterEvents, type ClusterEventsParts } from "../../../../src/broker/server/events/cluster-events.js";
 import { serveEvents } from "../../../../src/broker/server/events/controller-events-rpc.js";
@@ -11,7 +14,7 @@ const QUERY = { topic: null, partition: -1, node: -1, ofNodes: true, ofPartition
 const READ_MS = 50;
 const CLIENTS = 64;
 
-/** A node whose time passes only while it reads its ring, or sleeps. */
+/** A node whose clock advances only while it reads its ring buffer or sleeps. */
 function node() {
   let [nowMs, busyMs, freeAtMs, longestMs] = [0, 0, 0, 0];
   let isRunning = true;

@@ -1,4 +1,7 @@
-/** Many partitions at once: the rings stay within their limits, and keep the cause. */
+/**
+ * When many partitions change together, the event ring buffers stay within their limits and retain the event that
+ * caused the changes.
+ */
 import { expect, test } from "vitest";
 import { merge } from "../../../../src/broker/server/events/merge.js";
 import { select, type EventQuery } from "../../../../src/broker/server/events/filter-by-query.js";
@@ -18,7 +21,7 @@ const ALL: EventQuery = {
 const ELECTED = { kind: "leader-elected", leader: 2, previous: 1, cause: "refused", from: "isr" } as const;
 const SOURCE = { node: 1, role: "broker", reach: "answered" } as const;
 
-/** 100,000 partitions of 10,000 topics, in blocks as a controller decides them. */
+/** Events for 100,000 partitions of 10,000 topics, in the blocks in which a controller changes them. */
 function storm(ring: EventRing, first: number): void {
   for (let block = 0; block < 100; block++) {
     const batch = { position: first + block, isOwn: true };
@@ -80,7 +83,7 @@ test("a sync that a process pause prolonged is not reported as a slow disk", () 
   expect([kinds(3_400), kinds(8_000)]).toEqual([["node-paused"], ["node-paused", "disk-slow"]]);
 });
 
-test("an event of a newer build has a text", () => {
+test("an event from a newer build is still rendered as text", () => {
   expect(eventText({ kind: "fan-failed", atMs: 1, by: 1, node: 1 } as unknown as ClusterEvent)).toBe(
     "node 1: fan failed",
   );

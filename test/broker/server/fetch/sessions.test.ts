@@ -95,7 +95,7 @@ describe("session id and epoch (KIP-227)", () => {
     ]);
   });
 
-  test("served partitions go to the end", () => {
+  test("served partitions move to the end of the session's order", () => {
     const { resolve } = cache();
     const begun = resolve(ask(0, 0, [0, 1, 2]));
     begun.rotate?.(begun.partitions.slice(0, 1));
@@ -161,7 +161,7 @@ describe("a full session cache", () => {
     expect(resolve(ask(0, 0, [0])).sessionId).toBe(0);
   });
 
-  test("a follower that lists a lower log start than it was sent did not apply that, and is sent it again", () => {
+  test("the log start offset is resent to a follower that reports a lower one than it was sent", () => {
     const { resolve } = cache();
     const { sessionId, partitions } = resolve(ask(0, 0, [0]), { replica: 2 });
     const [known] = partitions;
@@ -174,7 +174,7 @@ describe("a full session cache", () => {
     expect(known.sentLogStart).toBe(5);
   });
 
-  test("a follower that lists the same offset may have dropped the high watermark, and is sent it again", () => {
+  test("the high watermark is resent to a follower that repeats its fetch offset", () => {
     const { resolve } = cache();
     const { sessionId, partitions } = resolve(ask(0, 0, [0]), { replica: 2 });
     const [known] = partitions;

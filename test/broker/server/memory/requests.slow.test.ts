@@ -19,7 +19,8 @@ const logs = () => [...broker.cluster.broker(1).manager.held].map(({ log }) => l
 test.each([0, 1, -1])("with acks=%i, a hanging disk holds at most queued.max.request.bytes", async (acks) => {
   const hang = broker.sim.sleep(100_000);
   broker.cluster.onSync = () => hang;
-  const frame = produceFrame("a", BATCH, { acks, timeoutMs: acks === 0 ? 200_000 : 1 }); // acks=0 closes on a timeout
+  // with acks=0, a timeout closes the connection
+  const frame = produceFrame("a", BATCH, { acks, timeoutMs: acks === 0 ? 200_000 : 1 });
   for (const { connection } of await broker.connectMany(20)) {
     connection.write([frame, frame, frame]);
     connection.finish();

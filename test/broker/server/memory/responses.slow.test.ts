@@ -22,7 +22,7 @@ async function freeze<Result>(count: number, ask: (one: Client) => Promise<Resul
   return () => (clients.forEach((one) => one.connection.resume()), results);
 }
 
-/** As after a restart: records are read through the thread pool, and verified. */
+/** Simulates a restart: records are read through the thread pool and verified. */
 function makeCold(): void {
   for (const { log } of broker.cluster.broker(1).manager.held) log.parts.services.cacheTraffic.bytes += 2 ** 32;
 }
@@ -64,7 +64,7 @@ describe.each(["hot", "cold"])("with %s records", (temperature) => {
 test("a consumer whose log is truncated during the response is disconnected", async () => {
   const thaw = await freeze(1, (one) => one.fetch("a"));
   const log = [...broker.cluster.broker(1).manager.held].find(({ topic }) => topic === "a")?.log;
-  Object.assign(log?.parts.state ?? {}, { cuts: Infinity }); // as a truncation does, which a leader never performs
+  Object.assign(log?.parts.state ?? {}, { cuts: Infinity }); // simulates a truncation, which a leader never performs
   expect(await thaw()).toEqual([null]);
 });
 
@@ -150,7 +150,7 @@ test("consumers on a slow link stay connected, under pressure and beyond the idl
   expect(await broker.durationMs(() => Promise.all(slow.map(read)))).toBeGreaterThan(4 * STALLED_MS);
 });
 
-test("a frozen client with queued requests expires without any pressure", async () => {
+test("a frozen client with queued requests times out even without memory pressure", async () => {
   broker.cluster.settings.set("connections.max.idle.ms", 60_000);
   broker.shares.responses.limitBytes = 100 * MB;
   await freeze(1, (one) => Promise.all(range(70).map(() => one.fetch("a"))));

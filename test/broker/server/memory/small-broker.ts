@@ -1,4 +1,6 @@
-/** A real listener with 4 MB shares in front of broker 1 of a HandCluster, and raw clients, in virtual time. */
+/**
+ * A real listener with memory budgets of 4 MB in front of broker 1 of a HandCluster, and raw clients, in virtual time.
+ */
 import { expect } from "vitest";
 import { ALLOW_ALL } from "../../../../src/broker/server/authorizer.js";
 import { BrokerListener } from "../../../../src/broker/server/broker-listener.js";
@@ -119,7 +121,7 @@ export async function smallBroker(queuedMaxBytes = LIMIT) {
   return {
     ...{ cluster, sim, shares, memory, listener, connect },
     connectMany: (count: number, host?: string) => Promise.all(range(count).map(() => connect(host))),
-    /** Virtual time. */
+    /** Measured in virtual time. */
     async durationMs(work: () => Promise<unknown>) {
       const startMs = sim.nowMs;
       await work();

@@ -54,7 +54,7 @@ test("members whose JoinGroup requests together exceed the request memory budget
   expect(subscriptions.every((one) => members.some(({ metadata }) => one.equals(metadata)))).toBe(true);
 });
 
-test("a response that waits for memory is still sent when others want the memory of the fetch behind it", async () => {
+test("a response that waits for memory is still sent when the fetch queued behind it holds needed memory", async () => {
   const { requests, responses } = broker.memory;
   const client = await broker.connect();
   const otherResponses = responses.lease().resize(LIMIT);

@@ -1,4 +1,4 @@
-/** What DescribeMetrics lets a client see of a node's metrics. */
+/** Which of a node's metrics DescribeMetrics shows to a client. */
 import { expect, test } from "vitest";
 import { TimeSlices } from "../../../../src/platform/world/time-slices.js";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
@@ -9,7 +9,7 @@ import { type Labels, samples } from "../../../../src/platform/world/metrics-int
 
 const metric = (name: string, ...rows: readonly (readonly [Labels, number])[]): Metric => ({ name, ...samples(rows) });
 
-/** @param rights as `operation type name` */
+/** @param rights tests a permission, written as `operation type name` */
 async function described(metrics: readonly Metric[], rights: (right: string) => boolean, seriesMax = 10) {
   const report = { version: "1", runtime: "v1", system: "", cores: 1, memoryMb: 1, metrics };
   const reports = { own: () => Promise.resolve(report), ofController: () => Promise.resolve("none") };

@@ -1,4 +1,6 @@
-/** Who has to wait, and for how long: clients that keep to what they are told, on a clock of the test's own. */
+/**
+ * Which clients are throttled and for how long. The clients honor the throttle time, and the test controls the clock.
+ */
 import { describe, expect, test } from "vitest";
 import { chargePartitions } from "../../../../src/broker/server/quotas/partition-mutation-quota.js";
 import { NODE, type Principal } from "../../../../src/protocol/security/principal.js";
@@ -6,7 +8,10 @@ import { imageWith as imageOf, quotasWith, requestOf, TestClock, type SetQuota }
 
 const SECOND = 1_000;
 
-/** Produces so many requests of that size, as fast as it may. @returns how long each had to wait */
+/**
+ * Sends `requests` produce requests of `bytes` each, as fast as the quota allows.
+ * @returns the throttle time of each request
+ */
 function produce(
   quotas: readonly SetQuota[],
   {
@@ -125,7 +130,7 @@ test("changing or removing a quota applies immediately, and keeps the recorded u
   };
   expect(waitMs()).toBe(0);
   quotas.update(quotasImage(100));
-  expect(waitMs()).toBe(10 * SECOND); // 2,000 bytes are 20 seconds' worth, of which the window has 10
+  expect(waitMs()).toBe(10 * SECOND); // 2,000 bytes use 20 seconds of quota, and the window covers 10
   quotas.update(quotasImage(null));
   expect(quotas.inForce).toBe(false);
 });
@@ -151,7 +156,7 @@ const quotasImage = (rate: number | null) =>
   imageOf(rate === null ? [] : [{ user: "alice", producer_byte_rate: rate }]);
 
 describe("a consumer", () => {
-  /** Reads `records` bytes at a time until it has as many as asked. */
+  /** Fetches `records` bytes at a time until the total reaches `wanted`. */
   function consume(rate: number, records: number, wanted: number) {
     const clock = new TestClock();
     const quotas = quotasWith(clock, [{ client: null, consumer_byte_rate: rate }]);
@@ -213,7 +218,7 @@ describe("controller mutations", () => {
 
   test("are rejected while the quota is exceeded, with the throttle time in the response", () => {
     const { clock, ask } = pay(1, 6, ["NONE", "NONE", "NONE"]);
-    expect(ask()).toEqual({ within: 2, beyond: 1, waitMs: 5 * SECOND }); // 11 there are, 16 were taken
+    expect(ask()).toEqual({ within: 2, beyond: 1, waitMs: 5 * SECOND }); // the bucket holds 11 tokens, and 16 were used
     clock.now += 5 * SECOND;
     expect(ask()).toEqual({ within: 1, beyond: 2, waitMs: 8 * SECOND });
   });
@@ -255,7 +260,7 @@ describe("tracked clients", () => {
     expect(quotas.accounts()).toHaveLength(1);
   });
 
-  test("have one account for all ids that begin with the same 255 characters", () => {
+  test("share one entry if their ids have the same first 255 characters", () => {
     const quotas = quotasWith(new TestClock(), [{ client: null, producer_byte_rate: 1_000 }]);
     for (let i = 0; i < 10; i++)
       quotas.settle(requestOf("alice", "x".repeat(30_000) + String(i)), {

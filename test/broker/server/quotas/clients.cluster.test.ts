@@ -1,6 +1,7 @@
 /**
- * Real clients over loopback against a broker with quotas. What they get is counted against the time that passed and the time that they were told to wait, so that a slow machine
- * changes nothing: it may make a client slower than its quota, never faster.
+ * Real clients over loopback against a broker with quotas. Throughput is compared with the elapsed time and the
+ * reported throttle time, so a slow machine cannot fail the test: it can make a client slower than its quota, but never
+ * faster.
  */
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -25,7 +26,7 @@ import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { createTopics, portOf, withClient } from "../client.js";
 
 const WINDOW_MS = 1_000;
-/** As our own client calls itself. */
+/** The client id of Kontiki's own client. */
 const OURS = "kontiki-cli";
 const TOPIC = "limited";
 
@@ -36,11 +37,14 @@ beforeAll(async () => {
   cluster = await startCluster({ settings: { "quota.window.num": 2, "controller.quota.window.num": 2 } });
   port = portOf(cluster);
   await createTopics(port, [{ name: TOPIC, configs: [] }]);
-  await withClient(port, (client) => vi.waitFor(() => listTopicOffsets(client, TOPIC, [0], "latest"))); // the broker leads it
+  // waits until the broker leads the partition
+  await withClient(port, (client) => vi.waitFor(() => listTopicOffsets(client, TOPIC, [0], "latest")));
 });
 afterAll(() => cluster.close());
 
-/** A null value takes it away. In force when it resolves: the broker shows what it has taken in. */
+/**
+ * A null value removes the quota. Resolves once the broker describes the new value, which means that it is in effect.
+ */
 async function setQuota(clientId: string, key: string, value: number | null): Promise<void> {
   const entity = [{ entityType: "client-id", entityName: clientId }];
   await withClient(port, async (client) => {
@@ -64,7 +68,8 @@ async function topicId(client: KafkaClient) {
 
 test("a producer and a consumer are limited to their quotas, and receive throttle times", async () => {
   const [requests, bytes, rate] = [12, 50_000, 200_000];
-  const leastMs = ((requests - 1) * bytes * 1_000) / rate - WINDOW_MS; // the last one's wait is not waited for
+  // the last request's throttle time is not awaited
+  const leastMs = ((requests - 1) * bytes * 1_000) / rate - WINDOW_MS;
   await withClient(port, async (client) => {
     const id = await topicId(client);
     await setQuota(OURS, "producer_byte_rate", rate);
@@ -74,13 +79,13 @@ test("a producer and a consumer are limited to their quotas, and receive throttl
     for (let i = 0; i < requests; i++) {
       const topicData = [{ topicId: id, partitionData: [{ index: 0, records }] }];
       const told = await client.ask(ProduceRequest, ProduceResponse, { acks: -1, timeoutMs: 10_000, topicData });
-      expect(told.responses[0]?.partitionResponses[0]?.errorCode).toBe(0); // written all the same
+      expect(told.responses[0]?.partitionResponses[0]?.errorCode).toBe(0); // the throttled write still succeeds
       waits.push(told.throttleTimeMs);
     }
     const tookMs = performance.now() - began;
     const toldMs = waits.slice(0, -1).reduce((sum, one) => sum + one, 0);
     expect(toldMs).toBeGreaterThan(0);
-    expect(tookMs).toBeGreaterThanOrEqual(toldMs - requests); // timers count whole milliseconds
+    expect(tookMs).toBeGreaterThanOrEqual(toldMs - requests); // timers have millisecond resolution
     expect(tookMs).toBeGreaterThanOrEqual(leastMs);
     await setQuota(OURS, "producer_byte_rate", null);
 
@@ -123,7 +128,7 @@ test("a client that is throttled for hours does not affect other clients", async
         answers++;
       }
     };
-    void flood().catch(() => undefined); // until its connection ends
+    void flood().catch(() => undefined); // runs until its connection closes
     await expect.poll(() => answers).toBe(1);
     for (let i = 0; i < 100; i++) await quiet.send({ topic: TOPIC, messages: [{ value: "x" }] });
   });

@@ -1,4 +1,4 @@
-/** Who is let in, by number and by rate, on a clock of the test's own. */
+/** Limits on the number of connections and on their creation rate, with a clock that the test controls. */
 import { expect, test } from "vitest";
 import { ConnectionLimits, type LimitedConnection } from "../../../../src/broker/server/quotas/connection-limits.js";
 import { BROKER_SETTINGS, brokerSetting } from "../../../../src/controller/metadata/broker-settings.js";
@@ -33,7 +33,7 @@ class Door {
     for (const [name, value] of Object.entries(given)) this.given.set(name, value);
   }
 
-  /** @returns how it leaves, or the setting that keeps it out */
+  /** @returns a function that closes the connection, or the name of the setting that rejected it */
   come(host: string, { listener = "CLIENT", name = host, busy = false } = {}): string | (() => void) {
     const refusal = this.limits.checkNewConnection(listener, host);
     if (refusal !== null) return refusal;
@@ -49,7 +49,7 @@ class Door {
     return leave;
   }
 
-  /** How many of so many are let in. */
+  /** Attempts `count` connections and returns how many were accepted. */
   letIn(count: number, host: string, listener = "CLIENT"): number {
     let welcome = 0;
     for (let i = 0; i < count; i++) if (typeof this.come(host, { listener }) === "function") welcome++;
@@ -64,7 +64,7 @@ test("max.connections counts all listeners, and a closed connection frees a slot
   expect(door.come("10.0.0.4")).toBe("max.connections");
   if (typeof first === "function") {
     first();
-    first(); // leaves once
+    first(); // closing twice frees only one slot
   }
   expect(door.letIn(2, "10.0.0.4")).toBe(1);
 });
@@ -112,7 +112,7 @@ test("the connection creation rate is limited per broker, listener and address",
   };
   const within = (count: number, rate: number) => {
     expect(count).toBeGreaterThanOrEqual(rate * 59);
-    expect(count).toBeLessThanOrEqual(rate * 71); // and a window's worth at once
+    expect(count).toBeLessThanOrEqual(rate * 71); // allows for an initial burst of one window
   };
   within(perMinute(new Door({ "max.connection.creation.rate": "2" }), "10.0.0.1"), 2);
   within(perMinute(new Door({ "listener.name.client.max.connection.creation.rate": "3" }), "10.0.0.1"), 3);
@@ -145,6 +145,6 @@ test("a node can connect at the connection limit, and the longest idle client is
   expect(door.come("10.0.0.1")).toBe("max.connections");
   expect(door.come("10.0.0.9", { listener: "NODES" })).toBeTypeOf("function");
   expect(door.closed).toEqual(["oldest"]);
-  expect(door.letIn(20, "10.0.0.9", "NODES")).toBe(2); // its own listener's limit
+  expect(door.letIn(20, "10.0.0.9", "NODES")).toBe(2); // the limit of the nodes' listener still applies
   expect(door.closed).toEqual(["oldest", "young", "busy"]);
 });

@@ -1,4 +1,4 @@
-/** Clients of a broker with quotas, on a clock of the test's own. */
+/** Clients of a broker with quotas, with a clock that the test controls. */
 import { ClientQuotas } from "../../../../src/broker/server/quotas/client-quotas.js";
 import type { RequestContext } from "../../../../src/broker/server/request-context.js";
 import { storedEntry } from "../../../../src/broker/server/quotas/stored-quotas.js";
@@ -38,7 +38,7 @@ export function quotasWith(clock: TestClock, quotas: readonly SetQuota[]): Clien
   return made;
 }
 
-/** A request, of which the quotas ask no more than this. */
+/** A request with only the fields that quotas use. */
 export function requestOf(user: string | Principal, clientId: string | null = "c", version = 0): RequestContext {
   const principal = typeof user === "string" ? { type: "User", name: user } : user;
   return requestContext({ version, clientId }, { principal });

@@ -1,6 +1,7 @@
 /**
- * What a client hears in each state of a login: before SaslHandshake, between it and the token, after a token that does not hold, with a session, and while it renews
- * that. fixtures/login-states.ndjson.gz has what clients sent to an Apache Kafka 4.3.1 broker, frame by frame, what came back, and whether the connection ended.
+ * Responses in each authentication state: before SaslHandshake, between the handshake and the token, after an invalid
+ * token, with a session, and during re-authentication. fixtures/login-states.ndjson.gz records the frames sent to an
+ * Apache Kafka 4.3.1 broker, its responses, and whether it closed the connection.
  */
 import { readFileSync } from "node:fs";
 import * as net from "node:net";
@@ -14,22 +15,28 @@ import { startSaslCluster, type SaslCluster } from "./sasl-cluster.js";
 
 interface Scene {
   readonly name: string;
-  /** "renew": sessions there last an hour. */
+  /** Sessions on the "renew" listener last an hour. */
   readonly listener: "plain" | "renew";
-  /** In hex, each frame with its length. An answer is null where the connection ended instead. */
+  /** Frames in hex, with their length prefix. `answer` is null if the connection closed instead. */
   readonly steps: readonly { readonly ask: string; readonly answer: string | null }[];
   readonly ends: boolean;
 }
 
-/** Kafka takes one ApiVersions and ends the connection at the second. A client that asks again harms nobody. */
+/**
+ * Kafka accepts one ApiVersions request and closes the connection on the second. Kontiki allows the repetition, which
+ * is harmless.
+ */
 const ONLY_KAFKA_ENDS = "ApiVersions twice";
-/** On a busy machine it may come later than that: authentication-gate.test.ts has it, by a clock of its own. */
+/**
+ * On a busy machine the second renewal may arrive after more than a second. authentication-gate.test.ts covers this
+ * case with a manual clock.
+ */
 const BY_THE_CLOCK = "renewal twice within a second";
 const SCENES = gunzipSync(readFileSync(join(__dirname, "../../../fixtures/login-states.ndjson.gz")))
   .toString()
   .trim()
   .split("\n")
-  .map((line) => JSON.parse(line) as Scene); // laid out as above
+  .map((line) => JSON.parse(line) as Scene);
 
 const JAAS =
   'org.apache.kafka.common.security.plain.PlainLoginModule required user_root="root-secret" user_alice="alice-secret";';
@@ -60,7 +67,7 @@ test.concurrent.each(SCENES.filter(({ name }) => ![ONLY_KAFKA_ENDS, BY_THE_CLOCK
   },
 );
 
-/** Mechanisms are a set, and which APIs there are is another matter. */
+/** Ignores the order of SASL mechanisms and the list of supported APIs. */
 function comparable(frame: Buffer | null): unknown {
   const key = frame === null || frame.length < 8 ? null : frame.readInt32BE(4); // the correlation id of each request is its API's key
   if (frame === null || key === null) return frame;

@@ -1,4 +1,7 @@
-/** What a client may ask on a listener with SASL, and when: before it has authenticated, with a session, after it, and while it renews it. */
+/**
+ * Which requests a SASL listener accepts before authentication, during a session, after the session expires, and during
+ * re-authentication.
+ */
 import { beforeEach, describe, expect, test } from "vitest";
 import { AuthenticationCounts } from "../../../../src/broker/server/sasl/authentication-counts.js";
 import { AuthenticationGate, PROOF_MS } from "../../../../src/broker/server/sasl/authentication-gate.js";
@@ -7,7 +10,7 @@ import type { Clock, Timer } from "../../../../src/platform/world/clock.js";
 
 const [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE] = [0, 17, 18, 36];
 
-/** Time moves when a test says so, and when somebody sleeps. */
+/** Time advances only when the test advances it or a caller sleeps. */
 class HandClock implements Pick<Clock, "nowMs" | "wallMs" | "after" | "sleep"> {
   #ms = 0;
   #timers: { readonly atMs: number; readonly fn: () => void }[] = [];
@@ -30,7 +33,7 @@ class HandClock implements Pick<Clock, "nowMs" | "wallMs" | "after" | "sleep"> {
   }
 }
 
-/** A mechanism whose one message is the user's name, with the end of what it shows behind a slash. */
+/** A SASL mechanism with a single message: the user name, a slash, and the lifetime of the credential. */
 function named(untilMs: (text: string) => number | null): Exchange {
   return {
     take: (token) => {

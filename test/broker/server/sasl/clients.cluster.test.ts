@@ -1,4 +1,4 @@
-/** Clients as people run them, over each mechanism: with the right password, with a wrong one, and as nobody who exists. */
+/** Real client libraries with each SASL mechanism: with the correct password, a wrong password, and an unknown user. */
 import * as crypto from "node:crypto";
 import * as fs from "node:fs";
 import * as os from "node:os";
@@ -28,7 +28,7 @@ afterAll(async () => {
   fs.rmSync(keys, { recursive: true });
 });
 
-/** Valid for an hour, unless it says otherwise. */
+/** A token that is valid for an hour, unless `claims` overrides the expiry. */
 function token(claims: object = {}): string {
   const now = Math.floor(Date.now() / 1_000);
   return signedToken(signer, { sub: "alice", aud: "kafka", iat: now, exp: now + 3_600, ...claims });
@@ -55,7 +55,7 @@ describe("kafkajs", () => {
       await expect(topicsOf({ mechanism, ...wrong })).rejects.toThrow(/authentication failed/i);
   });
 
-  test("PLAIN for a user of the listener's own settings", async () => {
+  test("PLAIN for a user defined in the listener's settings", async () => {
     await expect(topicsOf({ mechanism: "plain", username: "alice", password: "alice-secret" })).resolves.toBeDefined();
     await expect(topicsOf({ mechanism: "plain", username: "alice", password: "root-secret" })).rejects.toThrow(
       "Authentication failed: Invalid username or password",

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 
-/** What comes on a connection until it ends: frames, each with its length. */
+/** Yields the frames received on a connection, with their length prefix, until it closes. */
 export async function* framesOf(socket: Socket): AsyncGenerator<Buffer, undefined> {
   let bytes = Buffer.alloc(0);
   for await (const chunk of socket) {

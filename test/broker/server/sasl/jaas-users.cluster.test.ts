@@ -1,4 +1,7 @@
-/** Whom PLAIN takes where the JAAS configuration names users for it: those alone, as Kafka does, and the administrator of the settings. */
+/**
+ * If the JAAS configuration lists users for PLAIN, only those users (as in Kafka) and the configured administrator can
+ * authenticate.
+ */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import {

@@ -1,4 +1,7 @@
-/** Where the keys of tokens come from: an address that shows the right certificate, asked seldom, whatever tokens come. */
+/**
+ * Token signing keys are fetched only from an endpoint with a trusted certificate, and only rarely, regardless of the
+ * tokens that arrive.
+ */
 import * as crypto from "node:crypto";
 import * as http from "node:http";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -121,7 +124,7 @@ test.each<[string, (response: ServerResponse) => void, RegExp]>([
     (response) => void response.writeHead(200, { "content-length": 100 }).write("{", () => response.destroy()),
     /incomplete/,
   ],
-])("%s in place of keys leaves the old ones in force", async (_, bad, reason) => {
+])("%s instead of keys leaves the old keys in effect", async (_, bad, reason) => {
   const keys = await keysBy(authority);
   answer = bad;
   expect(await keys.verify(token(second))).toMatchObject({ ok: false });

@@ -1,4 +1,4 @@
-/** Whom PLAIN takes, and what is said of listeners that nobody, or more than was meant, can log in at. */
+/** Which users PLAIN accepts, and the warnings for listeners that accept no users or more users than intended. */
 import { expect, test } from "vitest";
 import { notesOnUsers, STORED, takesStored } from "../../../../src/broker/server/sasl/authenticator.js";
 
@@ -6,7 +6,7 @@ const NAMED = new Map([["alice", "secret"]]);
 const NOBODY = new Map<string, string>();
 const NONE = null;
 
-/** @param mark of a new cluster; left out: an earlier build has founded it */
+/** @param mark the value that a new cluster stores; omitted for a cluster that an earlier build bootstrapped */
 function cluster({ mark, users = [] }: { mark?: string; users?: readonly string[] }) {
   const first = new Map(mark === undefined ? [] : [[STORED, mark]]);
   return {
@@ -43,7 +43,8 @@ test("only a listener without any user causes a warning", () => {
   ]);
   expect(notesOnUsers(serving, null, cluster({ users: ["bob"] }))).toEqual([]);
   expect(notesOnUsers({ ...serving, plainUsers: NOBODY }, null, cluster({ users: ["bob"], mark: "false" }))).toEqual([
-    expect.stringContaining("the JAAS configuration has no users"), // another one of the cluster would not help
+    // a user stored in the cluster metadata could not authenticate either
+    expect.stringContaining("the JAAS configuration has no users"),
   ]);
   expect(notesOnUsers({ ...serving, administrator: { name: "root", password: "x" } }, null, cluster({}))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Wrong passwords at full rate make their sender wait, and nobody else. */
+/** A flood of wrong passwords delays only its sender. */
 import { expect, test, vi } from "vitest";
 import { PasswordChecks } from "../../../../src/broker/server/sasl/password-checks.js";
 import { passwordJob } from "../../../../src/protocol/security/sasl/password-hashing-job.js";
@@ -11,7 +11,7 @@ const credential = { ...credentialOf("SCRAM-SHA-256", { ...SALTED, saltedPasswor
 const check = (user: string, password: string, isWanted = () => true) =>
   ({ user, password, mechanism: "SCRAM-SHA-256", credential, isWanted }) as const;
 
-/** Its thread does each job when the test says so. */
+/** The test decides when the hashing thread runs each job. */
 function makeChecks(): {
   readonly checks: PasswordChecks;
   readonly step: () => Promise<boolean>;
@@ -23,7 +23,8 @@ function makeChecks(): {
   const worker: OwnWorker = {
     run: (_job, input, parameters) =>
       new Promise(
-        (resolve) => void jobs.push(() => ((nowMs += 5), resolve(passwordJob(input, parameters)))), // 5 ms each
+        // each job takes 5 ms
+        (resolve) => void jobs.push(() => ((nowMs += 5), resolve(passwordJob(input, parameters)))),
       ),
     end: () => undefined,
   };
@@ -102,11 +103,12 @@ test("checks for disconnected clients are skipped, and each address has its own 
       check("x", `guess ${i}`, () => i === 0),
     ),
   );
-  expect(answers.filter((one) => one === null)).toHaveLength(0); // the first is at work already
+  // the first check is already running, so it is not queued
+  expect(answers.filter((one) => one === null)).toHaveLength(0);
   expect(checks.check("a", check("x", "one more"))).toBeNull();
   expect(checks.check("b", check("x", "another's"))).not.toBeNull();
   await step();
-  await step(); // b's
+  await step(); // the check from address b
   expect(await step()).toBe(false);
 });
 

@@ -1,9 +1,9 @@
-/** One node in this process with a listener for clients in the clear, and one where they have to authenticate. */
+/** An in-process node with one unauthenticated plaintext listener and one SASL listener. */
 import { startCluster, type Cluster } from "../../../../src/node/in-process-cluster.js";
 import { freePorts } from "../../../../src/platform/host/network/free-ports.js";
 
 export interface SaslCluster {
-  /** Where nobody has to authenticate: `host:port`. */
+  /** The `host:port` of the unauthenticated listener. */
   readonly open: string;
   readonly sasl: string;
   readonly saslPort: number;
@@ -12,7 +12,7 @@ export interface SaslCluster {
 
 export const ADMIN = { username: "root", password: "root-secret" };
 
-/** @param settings  by Kafka's names, beside those of listeners */
+/** @param settings additional settings by their Kafka names, other than the listener settings */
 export async function startSaslCluster(settings: { readonly [name: string]: string } = {}): Promise<SaslCluster> {
   const [open = 0, sasl = 0, controller = 0] = await freePorts(3);
   const cluster: Cluster = await startCluster({

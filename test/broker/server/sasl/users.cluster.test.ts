@@ -1,4 +1,4 @@
-/** Users in the metadata: who may log in follows what AlterUserScramCredentials says, at once, and nobody is ever told a hash. */
+/** SCRAM users in the metadata: AlterUserScramCredentials takes effect immediately, and no response reveals a hash. */
 import { Kafka, logLevel, type SASLOptions } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
@@ -68,7 +68,7 @@ async function mayLogIn(sasl: SASLOptions): Promise<boolean> {
 }
 
 test("a user is created, gets a new password, and is deleted", async () => {
-  const name = "__proto__,=ä"; // a name like any other
+  const name = "__proto__,=ä"; // special characters must not affect a user name
   const logIn = (password: string, mechanism: "plain" | "scram-sha-256" | "scram-sha-512" = "scram-sha-512") =>
     mayLogIn({ mechanism, username: name, password });
   expect(await logIn("one")).toBe(false);

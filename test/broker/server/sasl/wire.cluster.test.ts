@@ -1,4 +1,4 @@
-/** What a listener with SASL does with bytes that no good client sends, and with those of very old ones. */
+/** How a SASL listener handles malformed input and the protocol of very old clients. */
 import * as net from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { decodeResponse, encodeRequestFrame } from "../../../../src/protocol/wire/frame.js";
@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** A connection that sends what it is told, and reads frame by frame. */
+/** A raw connection that sends the given bytes and reads one frame at a time. */
 class Wire {
   readonly #frames: ReturnType<typeof framesOf>;
 
@@ -36,7 +36,7 @@ class Wire {
     return new Wire(socket);
   }
 
-  /** Without its length; null where the connection has ended instead. */
+  /** The next frame without its length prefix, or null if the connection has closed. */
   async frame(): Promise<Buffer | null> {
     const next = await this.#frames.next().catch(() => null); // reset by the broker
     return next?.value?.subarray(4) ?? null;

@@ -1,4 +1,6 @@
-/** Many callers share the links to the registry's leader, so none of them may hold one up or have it closed. */
+/**
+ * Many callers share the connections to the registry leader, so no caller may block a connection or cause it to close.
+ */
 import { expect, test } from "vitest";
 import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
 import { oversized } from "../../../../src/broker/server/schemas/tunneled-rest-request-handler.js";

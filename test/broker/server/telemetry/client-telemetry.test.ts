@@ -1,4 +1,4 @@
-/** From a subscription in the metadata, through the requests of clients, to the text of /metrics. */
+/** Client telemetry end to end: the subscription in the metadata, the client requests, and the /metrics output. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { uuidFromBytes, type Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { ClientTelemetry, INSTANCES_MAX } from "../../../../src/broker/server/telemetry/client-telemetry.js";
@@ -253,7 +253,7 @@ describe("pushes", () => {
     const lines = page.split("\n").filter((line) => !/^(# (HELP|TYPE) \w+ |kontiki_|$)/.test(line));
     expect(lines.length).toBeGreaterThan(500);
     for (const line of lines) expect(line).toMatch(sample);
-    const { samples } = parseScrape(page.replaceAll("\r", "R")); // it refuses a series that comes twice
+    const { samples } = parseScrape(page.replaceAll("\r", "R")); // the parser rejects duplicate series
     expect(
       samples.filter(({ name, labels }) => name.startsWith("kafka_") && labels["client_instance_id"]?.length !== 22),
     ).toEqual([]);

@@ -1,4 +1,4 @@
-/** MetricsData of OpenTelemetry, as clients write it. */
+/** Encodes OpenTelemetry MetricsData as clients do. */
 import { Writer } from "protobufjs/minimal";
 
 type Attributes = readonly (readonly [string, string | number])[];

@@ -1,4 +1,4 @@
-/** What a trace notes of requests, by a clock that the test sets. */
+/** What a trace records about requests, with a clock that the test controls. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import type { Reply } from "../../../../src/broker/server/reply.js";
@@ -86,7 +86,7 @@ describe("a recorder", () => {
     recorder = new SlowRequestRecorder({ clock, watchThread }, 10);
   });
 
-  /** One that takes so long to answer. @returns what is written, to be released */
+  /** Simulates a request that takes `ms` to answer. @returns the reply, which the caller must release */
   function request(ms: number, { apiKey = FETCH, parts = [new Uint8Array(1)] } = {}): Reply | undefined {
     const frame = new Uint8Array(50);
     recorder.came(frame);

@@ -1,4 +1,4 @@
-/** The API behind `kontiki trace slow`: who may ask, and for how much. */
+/** Authorization and parameter limits of the API behind `kontiki trace slow`. */
 import { expect, test } from "vitest";
 import type { BrokerServices } from "../../../../src/broker/server/api-handler-dependencies.js";
 import { HANDLERS } from "../../../../src/broker/server/handler-table.js";
@@ -12,7 +12,7 @@ async function ask(asked: { readonly forMs: number; readonly overMs: number }, r
   const allows = (_: unknown, operation: string, type: string) => `${operation} ${type}` === right;
   const context = requestContext({ authorizer: { allows, allowsAny: () => false } });
   const body = TraceSlowRequest.toBytes(asked, 0);
-  const services = { tracing } as unknown as BrokerServices; // all that is looked at before a trace begins
+  const services = { tracing } as unknown as BrokerServices; // the only service that is used before a trace starts
   const answer = await HANDLERS.get(TraceSlowRequest.key)?.handle(services, body, context);
   return errorName((answer?.body as { readonly errorCode?: number }).errorCode ?? 0);
 }

@@ -1,4 +1,7 @@
-/** From a share consumer's rejection to the letter, on three nodes in simulated time. The headers are those that Apache Kafka 4.4.0 writes. */
+/**
+ * From a share consumer's rejection to the dead letter, on three nodes in simulated time. The headers are those that
+ * Apache Kafka 4.4.0 writes.
+ */
 import { afterEach, describe, expect, test } from "vitest";
 import { BLOCKED_AFTER_MS } from "../../../../src/broker/share/dead-letters/writer.js";
 import { headersOf, REJECT, RELEASE, ShareSim, textOf } from "../state/share-sim.js";
@@ -14,7 +17,7 @@ const OPT_IN = { "errors.deadletterqueue.group.enable": "true" };
 const TOPIC = "errors.deadletterqueue.topic.name";
 const COPY = { "errors.deadletterqueue.copy.record.enable": "true" };
 
-/** Broker 1 leads the source. */
+/** Broker 1 leads the source partition. */
 async function begin(group: Record<string, string> = {}, settings: Record<string, string> = {}) {
   cluster = await ShareSim.with(settings);
   await cluster.createTopic("mails", [1, 1]);

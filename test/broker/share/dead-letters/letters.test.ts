@@ -1,4 +1,4 @@
-/** The parts of the writer that need no cluster. */
+/** The parts of the dead-letter writer that need no cluster. */
 import { expect, test } from "vitest";
 import { NO_UUID } from "../../../../src/platform/base/branded-id-types.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
@@ -24,7 +24,10 @@ const dead = (firstOffset: number, lastOffset: number): DeadRecords => ({
 const batchOf = (maxBytes: number) =>
   new DeadLetterBatch(ORIGIN, { copies: true, maxBytes, maxLetters: Infinity, wallMs: 1 });
 
-/** Starts at 10. In each ten offsets: records at 0 to 8, without 4, which is compacted, and a marker at 9. One batch a fetch. */
+/**
+ * The log starts at offset 10. Each block of ten offsets has records at 0 to 8, except the compacted offset 4, and a
+ * marker at 9. Each fetch returns one batch.
+ */
 const SOURCE = {
   replica: () => ({ log: { start: 10, visibleStart: 10 } }),
   fetch: ([item]: readonly { fetchOffset: bigint }[]) => {

@@ -1,4 +1,4 @@
-/** How much a fetch gets. The amounts are those of Apache Kafka 4.3. */
+/** How many records a share fetch acquires. The amounts match Apache Kafka 4.3. */
 import { expect, test } from "vitest";
 import { acknowledge } from "../../../../src/broker/share/in-flight/acknowledge.js";
 import { acquire, heldBy, nextOffset, readEnd, type Demand } from "../../../../src/broker/share/in-flight/acquire.js";
@@ -10,7 +10,7 @@ import { mergeBatches } from "../../../../src/broker/share/state/merge-state-bat
 
 const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100 };
 
-/** A log of batches of one size. */
+/** A log of equally sized batches. */
 class Partition {
   state: InFlight = { start: 0, end: 0, ranges: [] };
 
@@ -19,7 +19,7 @@ class Partition {
     readonly end = 1_000,
   ) {}
 
-  /** As `first-last×count`. */
+  /** Returns the acquired ranges as `first-last×count`. */
   fetch(asked: Partial<Demand> = {}): string {
     const demand = { maxRecords: 500, batchSize: 500, isStrict: false, ...asked };
     const from = nextOffset(this.state, LIMITS);

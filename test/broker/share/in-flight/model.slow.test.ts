@@ -42,7 +42,7 @@ const LOCK_MS = 30;
 const MEMBERS = ["a", "b", "c"];
 const offsetsOf = ({ first, last }: Span) => Array.from({ length: last - first + 1 }, (_, i) => first + i);
 const isOver = ({ state }: ModelRecord) => state === "acknowledged" || state === "archived";
-/** The coordinator's order: the further state, then the higher count. */
+/** The coordinator's precedence: the more advanced delivery state wins, then the higher delivery count. */
 const rank = ({ deliveryState, deliveryCount }: StateBatch) =>
   ([0, 0, 2, 1, 2][deliveryState] ?? 0) * 100 + deliveryCount;
 
@@ -53,10 +53,10 @@ class Run {
   logEnd = 0;
   nowMs = 0;
   state: InFlight = { start: 0, end: 0, ranges: [] };
-  /** By offset, up to the end of the log. */
+  /** Indexed by offset, up to the log end offset. */
   readonly model: ModelRecord[] = [];
   readonly deliveries: number[] = [];
-  /** What the leader knows to be stored, and what the coordinator has. */
+  /** The state that the leader knows to be stored, and the state that the coordinator actually holds. */
   written: Stored = { startOffset: 0, stateBatches: [] };
   readonly stored = new Map<number, StateBatch>();
   sending: (readonly DeadRecords[])[] = [];
@@ -99,7 +99,7 @@ class Run {
     if (from >= this.logEnd) return;
     const upTo = readEnd(state, demand, limits);
     const ahead = this.log.filter(({ last }) => last >= from);
-    const batches = ahead.filter(({ first }) => first < upTo).slice(0, 1 + draw(6)); // as a limit of bytes does
+    const batches = ahead.filter(({ first }) => first < upTo).slice(0, 1 + draw(6)); // simulates a byte limit
     const next = batches.length === 0 ? (ahead[0]?.first ?? this.logEnd) : (batches.at(-1)?.last ?? 0) + 1;
     const holder = { memberId: member, clientId: "", host: "", sinceMs: this.nowMs };
     this.state = acquire(state, { from, next, batches }, holder, demand, limits);
@@ -138,7 +138,7 @@ class Run {
     }
   }
 
-  /** Mostly of what the member holds; now and then of anything. */
+  /** Usually acknowledges records that the member holds, and occasionally arbitrary offsets. */
   acknowledge(member: string): void {
     const { draw, state } = this;
     const acknowledgements: Acknowledgement[] = [];
@@ -199,7 +199,10 @@ class Run {
     this.written = next;
   }
 
-  /** The next leader knows all but the locks. An acquisition that was undone may count. */
+  /**
+   * The next leader recovers everything except the locks. An acquisition that was rolled back may still count as a
+   * delivery.
+   */
   failover(): void {
     this.store();
     const { startOffset } = this.written;
@@ -275,7 +278,7 @@ test(
       try {
         for (let i = 0; i < 200; i++) run.step();
         for (let i = 0; i < 5_000 && run.state.start < run.logEnd; i++) {
-          run.fetch("a", true); // and never acknowledges
+          run.fetch("a", true); // the member never acknowledges
           run.pass(LOCK_MS);
           run.sendLetters();
         }

@@ -6,7 +6,7 @@ import { batch, drawBatches, seeded } from "./states.js";
 const SEEDS = Array.from({ length: 500 }, (_, seed) => seed);
 const STAGE = [0, 0, 2, 1, 2];
 
-/** The rule, record by record. */
+/** A reference implementation that applies the merge rule to each record. */
 function model(batches: readonly StateBatch[], startOffset: number): Map<number, string> {
   const rank = ({ deliveryState, deliveryCount }: StateBatch) =>
     (STAGE[deliveryState] ?? 0) * 1_000 + deliveryCount * 10 + deliveryState;
@@ -33,7 +33,7 @@ describe("merging state batches", () => {
       batch(7, 2 ** 52, 4, 1),
     ]));
 
-  test("each record has its furthest state, in the fewest ascending batches", () => {
+  test("each record has its most advanced state, in the fewest ascending batches", () => {
     for (const seed of SEEDS) {
       const random = seeded(seed);
       const [stored, added, start] = [drawBatches(random), drawBatches(random), random(30) - 1];

@@ -115,7 +115,7 @@ describe("the persister", () => {
     },
   );
 
-  test("without a majority a call ends at its deadline, or when it is no longer wanted", async () => {
+  test("without a majority, a call ends at its deadline or when it is cancelled", async () => {
     const { key, coordinator, third, persister } = await begin();
     cluster.down(coordinator);
     cluster.down(third);
@@ -179,7 +179,7 @@ describe("the share coordinator", () => {
     expect(await persister.delete(key, 1)).toEqual(OK);
   });
 
-  test("ignores a deletion from a link that is older than its leadership", async () => {
+  test("ignores a deletion from a connection that is older than its leadership", async () => {
     const { key, coordinator, persister } = await begin();
     expect(
       (await cluster.services(coordinator).shareState.serve(key, { kind: "delete", stateEpoch: 1 }, { linkedMs: 0 }))

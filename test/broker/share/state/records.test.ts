@@ -1,4 +1,4 @@
-/** The log that Apache Kafka 4.3.1 wrote. */
+/** Uses a share state log written by Apache Kafka 4.3.1. */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { gunzipSync } from "node:zlib";

@@ -25,7 +25,7 @@ export function ask<Name extends ApiName>(
   value: Input<Messages<Name>["request"]> & object,
 ): Promise<Infer<Messages<Name>["response"]>> {
   const { request, response } = messagesOf(api);
-  return client.ask(request as Message<unknown, object>, response, value); // each request is an object
+  return client.ask(request as Message<unknown, object>, response, value);
 }
 
 export class ShareSim extends LiveCluster {
@@ -64,14 +64,14 @@ export class ShareSim extends LiveCluster {
     return id;
   }
 
-  /** Resolves when all brokers know. */
+  /** Sends an admin request, and waits until all brokers have applied it. */
   async admin<Name extends ApiName>(api: Name, value: Input<Messages<Name>["request"]> & object) {
     const answer = await this.logs.cluster.anyBroker((client) => ask(client, api, value));
     await this.sim.sleep(100);
     return answer;
   }
 
-  /** @param leaders one for each partition */
+  /** @param leaders the leader of each partition */
   async createTopic(name: string, leaders: readonly number[], settings: Settings = {}): Promise<Uuid> {
     const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
     const assignments = leaders.map((leader, partitionIndex) => ({
@@ -112,7 +112,11 @@ export class ShareSim extends LiveCluster {
     return all;
   }
 
-  /** A member joins, takes what the partition has for it, acknowledges all of it in one way, and closes its session. @returns the offsets */
+  /**
+   * A member joins, fetches the partition's available records, acknowledges them all with the same type, and closes its
+   * session.
+   * @returns the offsets
+   */
   async work(
     groupId: string,
     topic: string,

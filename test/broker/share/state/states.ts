@@ -10,13 +10,13 @@ export function batch(
   return { firstOffset, lastOffset, deliveryState, deliveryCount };
 }
 
-/** Draws whole numbers below `end`. */
+/** Returns a seeded generator of random integers below `end`. */
 export function seeded(seed: number): (end: number) => number {
   const random = SeededRandom.from(seed);
   return (end) => random.below(end);
 }
 
-/** In any order, with overlaps. */
+/** Random state batches, unordered and possibly overlapping. */
 export function drawBatches(random: (end: number) => number): StateBatch[] {
   return Array.from({ length: random(8) }, () => {
     const first = random(50);

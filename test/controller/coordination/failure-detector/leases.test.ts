@@ -1,4 +1,6 @@
-/** Leases by deadline: silence ends them, frozen controllers end nobody's, and nothing ticks meanwhile. */
+/**
+ * Lease deadlines: a silent broker's lease expires, a paused controller expires no lease, and no periodic timer runs.
+ */
 import { expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
@@ -7,7 +9,7 @@ import { TestNet } from "../../quorum/world.js";
 
 const LEASE_MS = 3_000;
 const BEAT_MS = 500;
-/** Brokers of a build that relies on its whole lease, on nodes without a vote. */
+/** Brokers of a build that relies on its whole lease, on nodes that are not Raft voters. */
 const LEASES_ALONE = {
   leaseMs: () => LEASE_MS,
   vote: { silentMs: () => null, timeoutMs: () => 500, isGone: () => false },
@@ -21,7 +23,7 @@ function watched(...ids: readonly number[]) {
   const node = net.node("c");
   const model = new Model();
   model.up(...ids);
-  net.open.add("h:1"); // where every broker of the model is
+  net.open.add("h:1"); // the address of every broker in the model
   const dead: { readonly id: NodeId; readonly how: string; readonly atMs: number }[] = [];
   const detector = new FailureDetector(node.world, {
     ...LEASES_ALONE,
@@ -130,7 +132,7 @@ test("one timer fires per lease regardless of heartbeats, and no timer remains w
   const { net, detector, beats, dead } = watched(1, 2, 3);
   expect(net.armed).toBe(0);
   detector.begin();
-  await net.run(100); // the dials of a new active controller
+  await net.run(100); // lets the new active controller finish its connection probes
   for (const id of [1, 2, 3]) beats(id, 60_000);
   const before = net.events;
   await net.run(60_000);

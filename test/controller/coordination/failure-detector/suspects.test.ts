@@ -1,4 +1,4 @@
-/** Others lead in place of a broker that gives no sign of life, and in place of nobody who is only slow. */
+/** Leadership moves away from a broker that shows no sign of life, but not from a broker that is merely slow. */
 import { expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
@@ -10,7 +10,7 @@ const BEAT_MS = 500;
 const PATIENCE_MS = 700;
 const VOTE_MS = 500;
 
-/** Brokers 1, 2 and 3, each with a vote on its node unless it is said. */
+/** Brokers 1, 2 and 3. Each one's node is a Raft voter unless `votes` omits it. */
 function watched({ votes = [1, 2, 3], patienceMs = PATIENCE_MS }: { votes?: number[]; patienceMs?: number } = {}) {
   const net = new TestNet();
   const node = net.node("c");
@@ -173,7 +173,7 @@ test("a suspect that returns within its lease gets a longer timeout next time", 
   await net.run(30_000);
   expect(replaced).toHaveLength(1);
 
-  // A fence ends it: a node that was gone for good once may be so again.
+  // Fencing resets the longer timeout, because a node that really failed once may fail again.
   const gone = watched();
   for (const id of [1, 3]) gone.lives(id, 90_000);
   gone.lives(2, 1_000);
@@ -200,7 +200,7 @@ test("a new controller promptly replaces a broker whose voter was silent for the
   await net.run(10_000);
   expect(replaced).toHaveLength(1);
 
-  // A first word is enough, and so is a vote that answers.
+  // A first heartbeat prevents the replacement, and so does a response from the node's voter.
   for (const speaks of [true, false]) {
     const other = watched();
     await other.net.run(5_000);

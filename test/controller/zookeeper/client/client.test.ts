@@ -1,4 +1,7 @@
-/** The client against a scripted ensemble, in simulated time. What a real one does is in test/controller/zookeeper/conformance.ts. */
+/**
+ * Tests the client against a scripted ensemble, in simulated time. For the behavior of a real ensemble, see
+ * test/controller/zookeeper/conformance.ts.
+ */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
@@ -33,7 +36,7 @@ async function connect(config: Partial<ZooKeeperConfig> = {}): Promise<{ zk: Zoo
   return { zk, states };
 }
 
-test("the client leaves a frozen server after two thirds of the session timeout, and keeps its session and watches", async () => {
+test("the client leaves a frozen server at two thirds of the session timeout, keeping session and watches", async () => {
   await ensemble.start(...SERVERS);
   const { zk, states } = await connect();
   const events: WatchEvent[] = [];
@@ -70,7 +73,7 @@ test("pings keep an idle session alive", async () => {
   const { zk, states } = await connect();
   await sim.sleep(60_000);
   expect(states).toEqual(["connected"]);
-  expect(zk.counters.pings).toBeGreaterThanOrEqual(29); // one in 2 s
+  expect(zk.counters.pings).toBeGreaterThanOrEqual(29); // One ping every 2 s.
   expect(zk.counters.pings).toBeLessThanOrEqual(30);
   expect(world.clock.nowMs() - zk.lastContactMs).toBeLessThan(2_010);
 });
@@ -184,7 +187,8 @@ test("a request that no server would accept is rejected locally, and the connect
   const answers: unknown[] = [];
   for (let i = 0; i < 70; i++) void zk.set("/a", mebibyte).then((answer) => answers.push(answer));
   await sim.until("some are refused", () => answers.length > 0);
-  expect(answers).toEqual(Array.from({ length: 3 }, () => ({ ok: false, error: "throttled" }))); // 67 of them are 64 MiB
+  // 67 requests fill the 64 MiB limit.
+  expect(answers).toEqual(Array.from({ length: 3 }, () => ({ ok: false, error: "throttled" })));
   expect(states).toEqual(["connected"]);
 });
 
@@ -207,10 +211,11 @@ test("read responses and watch events arrive in the server's order", async () =>
   await zk.watch("/a", "persistent");
   const seen: string[] = [];
   zk.onEvent(() => seen.push("event"));
-  ensemble.onAnswered = () => ensemble.tell({ kind: "changed", path: "/a" }); // both leave the server in one turn
+  // The server sends the response and the event in the same event loop turn.
+  ensemble.onAnswered = () => ensemble.tell({ kind: "changed", path: "/a" });
   const read = async (): Promise<void> => {
     await zk.get("/a");
-    await Promise.resolve(); // a reader may have callers of its own
+    await Promise.resolve(); // Simulates a caller with a deeper chain of promises.
     seen.push("answer");
   };
   for (let round = 1; round <= 20; round++) {
@@ -244,7 +249,10 @@ test("a connection failure has a readable reason", async () => {
   expect(await waiting).toEqual({ ok: false, error: "session-expired" });
 });
 
-/** Whatever becomes of connections, each request is answered once, in order, and what it says of itself is true. */
+/**
+ * Whatever happens to the connections, each request completes exactly once and in order, and its result is consistent
+ * with what the server received.
+ */
 test.each(Array.from({ length: 30 }, (_, seed) => seed + 1))(
   "requests complete once and in order despite any connection losses, seed %i",
   async (seed) => {
@@ -279,7 +287,7 @@ test.each(Array.from({ length: 30 }, (_, seed) => seed + 1))(
     await Promise.all(asked);
     expect(answered.map(({ index }) => index)).toEqual(Array.from({ length: COUNT }, (_, index) => index));
     const reached = new Set(ensemble.asked.map(({ path }) => path));
-    expect(ensemble.asked.length).toBe(reached.size); // none was sent twice
+    expect(ensemble.asked.length).toBe(reached.size); // No request was sent twice.
     for (const { index, outcome } of answered) {
       if (outcome === "ok") expect(reached.has(`/${index}`)).toBe(true);
       else expect(outcome).toBe("connection-loss");

@@ -1,4 +1,4 @@
-/** What people write in zookeeper.connect. */
+/** Parsing of zookeeper.connect values. */
 import { expect, test } from "vitest";
 import { readConnectString } from "../../../../src/controller/zookeeper/client/connect-string.js";
 

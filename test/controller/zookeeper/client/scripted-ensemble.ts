@@ -1,6 +1,7 @@
 /**
- * As much of a ZooKeeper ensemble as a client's connection can tell, in simulated time: sessions that any server takes over, pings, watches, and an answer to each request.
- * It keeps no tree: a node's data is its path, and each write is a transaction.
+ * A fake ZooKeeper ensemble in simulated time, with only what a client connection can observe: sessions that any server
+ * can resume, pings, watches, and a response to each request. It stores no tree: a znode's data is its path, and each
+ * write is a transaction.
  */
 import type { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/sim-world.js";
@@ -26,7 +27,7 @@ export interface Asked {
   readonly server: string;
   readonly session: bigint;
   readonly opcode: number;
-  /** Empty where the request has none. */
+  /** Empty if the request has no path. */
   readonly path: string;
 }
 
@@ -44,7 +45,7 @@ interface Served {
   readonly watched: Set<string>;
 }
 
-/** What becomes of a request: an answer or an error, nothing at all, or the end of its connection. */
+/** How the server handles a request: it responds, returns an error, stays silent, or closes the connection. */
 export type Fate = "answer" | "silence" | "close" | keyof typeof ERRORS;
 
 export class ScriptedEnsemble {
@@ -53,7 +54,7 @@ export class ScriptedEnsemble {
   readonly sessions = new Map<bigint, Session>();
   readonly open = new Set<Served>();
   zxid = 0n;
-  /** Of the sessions that it makes. */
+  /** The timeout of new sessions. */
   timeoutMs = 6_000;
   fate: (asked: Asked) => Fate = () => "answer";
   onAnswered: (asked: Asked) => void = () => undefined;
@@ -70,7 +71,7 @@ export class ScriptedEnsemble {
     }
   }
 
-  /** The one server that has a connection. */
+  /** The only server that has a client connection. */
   get server(): string {
     return [...this.open].map((one) => one.server).join();
   }
@@ -79,12 +80,12 @@ export class ScriptedEnsemble {
     for (const session of this.sessions.values()) session.expired = true;
   }
 
-  /** Ends every connection. */
+  /** Closes every connection. */
   cut(): void {
     for (const { connection } of this.open) connection.destroy();
   }
 
-  /** To whom watches that path, or one above it. */
+  /** Sends the event to the clients that watch its path or an ancestor. */
   tell(event: WatchEvent): void {
     for (const served of this.open) {
       if (![...served.watched].some((path) => event.path.startsWith(path))) continue;

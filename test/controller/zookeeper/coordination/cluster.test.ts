@@ -1,4 +1,7 @@
-/** Clusters on ZooKeeper: they elect, fail over and heal, and a controller that was replaced has no effect any more. */
+/**
+ * Clusters coordinated by ZooKeeper elect a controller, fail over and recover, and a deposed controller has no further
+ * effect.
+ */
 import { afterEach, describe, expect, test } from "vitest";
 import { SESSION_MS, TestEnsemble } from "./world.js";
 
@@ -41,7 +44,7 @@ test("a dead controller is replaced, and its partitions get other leaders", asyn
   await cluster.leased(dead.id);
 });
 
-test("a controller that was frozen past its session finds itself replaced, and none of its commands is followed", async () => {
+test("a controller frozen past its session timeout learns it was replaced, and its commands are ignored", async () => {
   cluster = new TestEnsemble(3);
   await cluster.up(1, 2, 3);
   await cluster.createTopic(1, "orders", 6);
@@ -58,7 +61,7 @@ test("a controller that was frozen past its session finds itself replaced, and n
   expect(new Set(epochs).size).toBe(1);
 });
 
-test("a broker whose session expires while it lives comes back by itself", async () => {
+test("a running broker whose session expires rejoins automatically", async () => {
   cluster = new TestEnsemble(4);
   await cluster.up(1, 2, 3);
   await cluster.createTopic(1, "orders");
@@ -152,7 +155,7 @@ test("foreign znodes block brokers only while they exist", async () => {
 });
 
 describe("other clusters", () => {
-  test("a disk of another cluster waits, and says what to check", async () => {
+  test("a broker with another cluster's disk waits, and reports what to check", async () => {
     cluster = new TestEnsemble(6);
     await cluster.up(1);
     const stranger = cluster.start(2, { clusterId: "elsewhere" });
@@ -163,12 +166,12 @@ describe("other clusters", () => {
     expect(stranger.coordination.awaits).toContain("elsewhere");
     cluster.sim.machine("b1").crash();
     await cluster.sim.sleep(10 * SESSION_MS);
-    expect(cluster.controllers()).toEqual([]); // least of all does it take control
+    expect(cluster.controllers()).toEqual([]); // Above all, the foreign broker must not become the controller.
     cluster.start(1);
     await cluster.leased(1);
   });
 
-  test("a cluster of Apache Kafka is left as it is", async () => {
+  test("an Apache Kafka cluster is left unchanged", async () => {
     cluster = new TestEnsemble(11);
     const client = cluster.client();
     for (const path of ["/cluster", "/brokers", "/brokers/ids", "/brokers/topics"])

@@ -1,4 +1,4 @@
-/** A cluster on ZooKeeper that an older build has founded goes to the newest feature level. */
+/** A ZooKeeper cluster that was bootstrapped by an older build upgrades to the newest feature level. */
 import { afterEach, expect, test } from "vitest";
 import { needFeatureLevel } from "../../../../src/controller/coordination/on-demand-feature-upgrade.js";
 import { DEFAULT_FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
@@ -8,7 +8,7 @@ import { TestEnsemble } from "./world.js";
 let cluster: TestEnsemble;
 afterEach(() => cluster.close());
 
-/** Three brokers under a controller that has read level 1, as an older build has left it. */
+/** Starts three brokers whose controller has loaded feature level 1, as written by an older build. */
 async function old(settings: Readonly<Record<string, string>> = {}): Promise<void> {
   cluster = new TestEnsemble(7, 1, settings);
   await cluster.up(1, 2, 3);
@@ -29,7 +29,7 @@ const risen = () => levels().every((level) => level === DEFAULT_FEATURE_LEVEL);
 test("the feature level rises when a broker needs it, and survives a controller failover", async () => {
   await old();
   await cluster.sim.sleep(10_000);
-  expect(levels()).toEqual([1, 1, 1]); // the upgrade can be undone
+  expect(levels()).toEqual([1, 1, 1]); // A rollback is still possible.
   const controller = await cluster.controller();
   const other = cluster.broker(controller.id === 1 ? 2 : 1);
   expect(await needFeatureLevel(other.coordination, DEFAULT_FEATURE_LEVEL, 5_000)).toEqual({ ok: true });

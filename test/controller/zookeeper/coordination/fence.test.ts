@@ -1,4 +1,4 @@
-/** A controller that was replaced writes nothing any more, and answers nothing from what it knew. */
+/** A deposed controller can no longer write, and does not respond from its stale state. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
@@ -24,7 +24,7 @@ test("a deposed controller's reads and writes fail, and it learns that another c
   const client = new TreeClient();
   const old = await elected(client, 1);
   expect(await read(old.log)).toMatchObject({ ok: true, reply: "known" });
-  await client.delete(CONTROLLER); // its session has expired, and it does not know
+  await client.delete(CONTROLLER); // The controller's session expires without the controller noticing.
   const successor = await elected(client, 2);
 
   expect(await read(old.log)).toMatchObject({ ok: false });

@@ -1,4 +1,4 @@
-/** Settings of groups lie in ZooKeeper like all others, whatever characters a group's name has. */
+/** Group settings are stored in ZooKeeper like other settings, whatever characters the group name contains. */
 import { expect, test } from "vitest";
 import { TestEnsemble } from "./world.js";
 

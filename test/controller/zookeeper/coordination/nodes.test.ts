@@ -1,4 +1,7 @@
-/** What a controller writes, its successor reads: any sequence of decisions, whatever was cut off in the middle. */
+/**
+ * A new controller reads back what its predecessor wrote, for any sequence of decisions, even if the last decision was
+ * only partly written.
+ */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { resumeInterrupted } from "../../../../src/controller/coordination/decide/broker-lifecycle-records.js";
@@ -28,12 +31,12 @@ import { TreeClient } from "../tree-client.js";
 
 const FENCE: Fence = { epoch: 7, version: 0 };
 
-/** Commits to the tree what it decides. */
+/** A random controller run that writes its decisions to the znode tree. */
 class Written extends RandomRun {
   client: TreeClient | null = null;
   batched = true;
   transactions = 0;
-  /** So many more are written, and then none: the controller has ended. */
+  /** The number of transactions that are still written before the controller crashes. */
   left = Infinity;
 
   prepare(): void {
@@ -47,7 +50,8 @@ class Written extends RandomRun {
   override commit(records: readonly MetadataRecord[]): void {
     const before = this.image;
     super.commit(records);
-    if (records.length === 0 || (this.client ?? null) === null) return; // the first batch comes before the field
+    // The first batch is committed before the `client` field is initialized.
+    if (records.length === 0 || (this.client ?? null) === null) return;
     const changes = new ChangeLog();
     replay(before, decodeBatch(encodeBatch(records)), before.position + 1n, changes);
     this.write(before, this.image, changes);
@@ -61,7 +65,9 @@ class Written extends RandomRun {
     }
   }
 
-  /** Who is not fenced lives: its node was created by the transaction that its epoch names. */
+  /**
+   * Loads the metadata after creating a znode for each unfenced broker, with the broker's epoch as its creation zxid.
+   */
   async load(): Promise<ClusterImage> {
     const client = this.client as TreeClient;
     for (const broker of this.image.brokers()) {
@@ -74,12 +80,12 @@ class Written extends RandomRun {
   }
 }
 
-/** What nodes do not keep: brokers that are about to stop say so again. */
+/** Clears the `stopping` flag, which znodes do not store: a stopping broker reports it again. */
 function rested(image: ClusterImage): ClusterImage {
   return image.with({ brokerList: image.brokers().map((one) => ({ ...one, stopping: false })) });
 }
 
-/** Besides partitions, which are compared one by one. */
+/** Compares everything except partitions, which are compared one by one. */
 function differences(a: ClusterImage, b: ClusterImage) {
   const { topicsCreated, topicsDeleted, brokers, configs } = changesBetween(rested(a), rested(b));
   return [...topicsCreated, ...topicsDeleted.keys(), ...brokers, ...configs];
@@ -122,7 +128,8 @@ describe("a controller that crashed in the middle", () => {
       for (run.left = 1 + (seed % 4); run.left >= 0;) {
         const before = run.transactions;
         run.step();
-        if (run.left === 0 && run.transactions > before) run.left = 1 + (seed % 4); // it ended between two decisions
+        // Retry, because the crash would fall between two decisions.
+        if (run.left === 0 && run.transactions > before) run.left = 1 + (seed % 4);
       }
       let image = await run.load();
       checkImage(image, false);

@@ -1,4 +1,6 @@
-/** Rules, users and quotas lie in ZooKeeper like all other metadata, also where an older build has made the cluster. */
+/**
+ * ACLs, users and quotas are stored in ZooKeeper like other metadata, even in a cluster that an older build created.
+ */
 import { afterEach, expect, test } from "vitest";
 import type { SecurityAlteration } from "../../../../src/controller/coordination/admin-command-types.js";
 import { configParentPath } from "../../../../src/controller/zookeeper/coordination/paths.js";

@@ -1,4 +1,4 @@
-/** Brokers without a data plane, coordinated through ZooKeeper on a server of ours, in simulated time. */
+/** Brokers without a data plane, coordinated through Kontiki's ZooKeeper server, in simulated time. */
 import { nodeId, uuid, type NodeId } from "../../../../src/platform/base/branded-id-types.js";
 import { BROKER_SETTINGS } from "../../../../src/controller/metadata/broker-settings.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
@@ -101,7 +101,7 @@ export class TestEnsemble {
     return broker;
   }
 
-  /** Somebody who administers the ensemble. */
+  /** A client that acts as the ensemble's administrator. */
   client(): ZooKeeper {
     const servers = Array.from({ length: this.servers }, (_, i) => ({ host: `z${i + 1}`, port: CLIENT_PORT }));
     const config = { servers, chroot: "", sessionMs: 10_000, inFlightMax: 10 };
@@ -123,7 +123,7 @@ export class TestEnsemble {
     return this.sim.until(`broker ${id} holds its lease`, () => this.broker(id).coordination.leased || null);
   }
 
-  /** Who takes itself for the controller. */
+  /** The ids of the brokers that consider themselves the controller. */
   controllers(): number[] {
     return [...this.brokers]
       .filter(([, one]) => !one.world.halted && one.coordination.inspect().controls)
@@ -138,7 +138,7 @@ export class TestEnsemble {
     return this.broker(id);
   }
 
-  /** As clients do: again while it is not known whether it has happened. */
+  /** Retries while the outcome is unknown, as clients do. */
   async createTopic(by: number, name: string, partitions = 3, replicas = 3): Promise<void> {
     const { coordination } = this.broker(by);
     const topics = [{ name, partitions, replicationFactor: replicas, assignments: [], configs: [] }];

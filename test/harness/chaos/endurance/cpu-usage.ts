@@ -1,4 +1,4 @@
-/** Measures CPU time between samples. The other nodes are the control for the one that is never restarted. */
+/** Measures CPU time between samples. The other nodes are the baseline for the node that is never restarted. */
 import { readFileSync } from "node:fs";
 import { LONG_LIVED } from "./schedule.js";
 
@@ -27,7 +27,7 @@ export function readCpu(records: number, nodes: readonly { id: number; pid: numb
       const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
       return pid === null ? [] : [{ id, pid, ticks: sum(fields.slice(11, 13)) }];
     } catch {
-      return []; // a fault has ended the process
+      return []; // A fault has terminated the process.
     }
   });
   return { records, busy: sum([user, nice, system, ...interruptsAndSteal]), idle: sum([idle, iowait]), nodes: running };

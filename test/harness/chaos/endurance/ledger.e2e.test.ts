@@ -70,7 +70,7 @@ test("an order is consumed once a group has read both it and its invoice", () =>
   expect(ledger.unconsumed()).toBeNull();
 });
 
-test("each dump must contain all old records, and the others that retention may not delete", () => {
+test("each dump must contain all history records, and all other records that are still within retention", () => {
   const { rules, clock, ledger, take } = setup();
   take("acked history 0 0 0 0", "acked jobs 0 0 0 0");
   clock.nowMs = 2_000;

@@ -31,7 +31,7 @@ export class Ledger {
   readonly counts = new Map<string, number>();
   /** The latest size of each kind of state that brokers expire. */
   readonly census = new Map<string, number>();
-  /** What a dump found, apart from single records. */
+  /** The state that a dump found, other than individual records. */
   readonly state = new Map<string, string>();
   readonly #topics = new Map<string, Topic>();
   readonly #accounts: Accounts;

@@ -36,7 +36,7 @@ const MIB = 2 ** 20;
 const HISTORY_RECORD_BYTES = 4_096;
 const PREPARED = "KONTIKI_ENDURANCE_PREPARED";
 
-/** What the sandbox cannot provide, because it has no network and leaves nothing behind. */
+/** Resources that are prepared outside the sandbox, because it has no network and persists nothing. */
 type Prepared = Pick<EnduranceOptions, "seed" | "jars" | "cgroups" | "s3Server">;
 
 interface Cgroup {

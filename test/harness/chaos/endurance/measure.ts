@@ -14,7 +14,7 @@ import type { Sample } from "./trends.js";
 const MIB = 2 ** 20;
 const READINGS = 5;
 const READING_EXPIRES_MS = 120_000;
-/** The broker, the controller and the largest worker. Further workers come and go. */
+/** The broker, the controller and the largest worker. Other workers are short-lived. */
 const LASTING_THREADS = 3;
 const FIXED_WORK = Array.from({ length: 20_000 }, (_, i) => i ** 2).join();
 const OLD_SEGMENT = /\/history-\d+\/\d+\.log$/;
@@ -32,7 +32,8 @@ const PROBES: { readonly [quantity: string]: Probe } = {
     const heaps = [...metrics.matchAll(/^nodejs_heap_size_used_bytes\S* (\S+)$/gm)];
     return heaps.length === 0 ? NaN : heaps.reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
   },
-  // A broker caches up to 2,048 open segments, and takes hours to read all old ones. A second descriptor of one counts.
+  // A broker caches up to 2,048 open segments, and takes hours to read all old segments. So the first descriptor of
+  // each old segment is not counted, but a second one is.
   async descriptors({ pid }) {
     const names = await readdir(`/proc/${pid}/fd`);
     const paths = await Promise.all(names.map((name) => readlink(`/proc/${pid}/fd/${name}`).catch(() => "")));
@@ -90,7 +91,7 @@ export async function measure(site: Site, ledger: Ledger, period: [CpuReading, C
   for (const [name, count] of ledger.census) values.push([`${name === "keys" ? "compacted" : "count"} ${name}`, count]);
   for (const node of site.cluster.nodes)
     for (const [quantity, probe] of Object.entries(PROBES))
-      // A fault can take the process or its disk away at any moment.
+      // A fault can remove the process or its disk at any moment.
       if (node.isReady) values.push([`${quantity} node ${node.id}`, await probe(node).catch(() => NaN)]);
   return Object.fromEntries(
     values.filter(([, value]) => Number.isFinite(value)).map(([name, value]) => [name, Math.round(value * 10) / 10]),

@@ -1,4 +1,4 @@
-/** The result of an endurance run, and its text. */
+/** The result of an endurance run, and its text report. */
 import { table } from "../../../../src/platform/base/terminal-table.js";
 import { clock, verdict } from "../report.js";
 import type { Period } from "./plot.js";
@@ -25,7 +25,7 @@ export interface EnduranceResult {
   readonly trends: readonly Trend[] | null;
   readonly isRestored: boolean;
   readonly violations: readonly { readonly rule: string; readonly atMs: number; readonly text: string }[];
-  /** Why the run proves nothing. */
+  /** Reasons why the run is inconclusive. */
   readonly invalid: readonly string[];
   readonly samples: readonly Sample[];
 }

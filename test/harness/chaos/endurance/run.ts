@@ -40,7 +40,7 @@ const HEALTHY_MS = 90_000;
 const REPLICATE_DISK_MS = 600_000;
 /** Allows for the Java client's longest timeouts: 120 s for a send, and 60 s for a transaction. */
 const CLIENTS_MS = 150_000;
-/** For one step of the setup or the final checks. */
+/** The timeout for one step of the setup or of the final checks. */
 const STEP_MS = 1_200_000;
 const MOST_VIOLATIONS = 20;
 /** Ledger counts that must increase after each fault. */
@@ -48,7 +48,7 @@ const ACTIVITIES = [
   ...["acked orders", "acked accounts", "acked jobs", "acked history", "read group orders", "read group invoices"],
   ...["transaction committed", "accepted jobs", "schemas", "cycled", "acked events", "read slow history"],
 ];
-/** Ledger counts without which a run has not tested what it claims. */
+/** Ledger counts that must be non-zero for the run to be conclusive. */
 const REQUIRED = [
   ...[...ACTIVITIES, "transaction aborted", "read replay history", "scans", "backups", "checked offsets"],
   ...["tiered replays", "acked uploads", "stalled history", "stalled events", "bucket reads"],

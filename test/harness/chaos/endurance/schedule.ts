@@ -35,7 +35,7 @@ export function kindNamed(name: string): FaultInjector {
 
 export const ENDURANCE_KINDS = [...REPEATED, DISK_REPLACEMENT].map(kindNamed);
 
-/** Every kind occurs in turn. The fault in the middle of the run replaces a disk. */
+/** Cycles through all kinds of faults. The fault in the middle of the run replaces a disk. */
 export function drawFaults(seed: string, forMs: number): readonly Fault[] {
   const draws = SeededRandom.from(seed).fork("endurance");
   const gapMs = Math.min(MOST_GAP_MS, Math.max(LEAST_GAP_MS, forMs / 20));

@@ -1,4 +1,4 @@
-/** Damage to one replica's old records, which the broker must find and repair without an operator. */
+/** Corrupts old records of one replica. The broker must detect and repair this without an operator. */
 import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { within } from "../commands.js";
@@ -9,7 +9,7 @@ import type { ChaosNode } from "../node.js";
 const REPAIR_MS = 600_000;
 const SECTOR_BYTES = 512;
 
-/** @param share from 0 to below 1 */
+/** @param share a fraction from 0 (inclusive) to 1 (exclusive) */
 const pick = (names: readonly string[], share: number): string | undefined => names[Math.floor(share * names.length)];
 
 function closedSegment({ dataDirectory }: ChaosNode, partition: number, segment: number): string {

@@ -14,7 +14,7 @@ export const REGISTRY_PORT = 8081;
 /** Nodes listen on these ports on loopback, and reach each other through relay.ts. */
 export const RELAYED_PORTS = { REPLICATION: 9091, CONTROLLER: 9093 } as const;
 
-/** Everything that takes days by default takes minutes. */
+/** Shortens all periods that default to days to a few minutes. */
 export const SHORT_PERIODS: Settings = {
   "log.retention.ms": String(RETENTION_MS),
   "log.retention.check.interval.ms": "15000",

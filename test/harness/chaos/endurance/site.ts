@@ -20,7 +20,7 @@ export interface SiteOptions extends Pick<ClusterOptions, "folder" | "fileSystem
   readonly memoryBytes: number;
   /** By node: a command prefix that enters the node's memory cgroup. */
   readonly cgroups: readonly (readonly string[])[];
-  /** The path of MinIO's program. */
+  /** The path of the MinIO executable. */
   readonly s3Server: string;
   readonly onError: (text: string) => void;
 }
@@ -35,7 +35,8 @@ export class Site {
     readonly secrets: Secrets,
   ) {
     const { folder, fileSystem, onFall, diskBytes, memoryBytes, cgroups, onError } = options;
-    // In production, a node restarts itself with these flags. An IPC channel prevents that.
+    // In production, a node re-executes itself with these flags. The IPC channel prevents that here, so they are passed
+    // directly.
     const flags = [...heapFlags(memoryBytes, memoryBytes, ""), ...collectorFlags(memoryBytes, "")];
     const probe = ["--require", join(__dirname, "memory-probe.js")];
     this.bucket = new Bucket(options.s3Server, folder, true);
@@ -76,7 +77,7 @@ export class Site {
     for (const node of this.cluster.nodes) node.configure(nodeSettingsFor(node.host, this.secrets));
   }
 
-  /** Kills the nodes, and returns how their logs differ. Clients have only seen those of the leaders. */
+  /** Kills the nodes, and returns the differences between their logs. Clients have read only the leaders' logs. */
   async compareReplicas(): Promise<readonly string[]> {
     const { nodes } = this.cluster;
     await Promise.all(nodes.map((node) => node.kill()));

@@ -40,13 +40,13 @@ test("the p99 latency is rising if it gains more than a quarter", () => {
   expect(rising(run("latency p99", (minute) => 100 + minute / 3))).toEqual(["latency p99"]);
 });
 
-test("memory that fills in the first half of a run is no leak, unless it also keeps growing", () => {
+test("memory that fills in the first half of a run is not a leak, unless it also keeps growing", () => {
   const filling = (minute: number) => 40 + Math.min(minute, 60);
   expect(rising(run("resident trimmed", filling))).toEqual([]);
   expect(rising(run("resident trimmed", (minute) => filling(minute) + minute / 6))).toEqual(["resident trimmed"]);
 });
 
-test("latency that rises only while the machine is slow is no trend", () => {
+test("latency that rises only while the machine is slow is not a trend", () => {
   const onSlowMachine = (latency: (minute: number) => number) =>
     run("latency p50", latency).map((sample) =>
       sample.atMs > 85 * 60_000 ? { ...sample, values: { ...sample.values, "machine cpu": 130 } } : sample,
@@ -63,11 +63,11 @@ test("growth that begins in the last twenty minutes is a trend", () => {
   ]);
 });
 
-test("growth during the warm-up is no trend", () => {
+test("growth during the warm-up is not a trend", () => {
   expect(rising(run("retained objects", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
 });
 
-test("samples during faults are no part of a trend", () => {
+test("samples taken during faults are excluded from the trend", () => {
   const isFaulty = (minute: number) => minute > 70;
   const latency = (minute: number) => (isFaulty(minute) ? minute * 100 : 100);
   expect(rising(run("latency p99", latency))).toEqual(["latency p99"]);

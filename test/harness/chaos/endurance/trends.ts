@@ -18,14 +18,17 @@ export interface Quantity {
   readonly checked: readonly string[];
   /** Growth up to this amount is noise, however small the quantity is. */
   readonly noise: number;
-  /** Of the undisturbed samples, those that show the trend. The default is all of them. */
+  /** Selects the undisturbed samples that are used for the trend. The default is all of them. */
   readonly select?: (samples: readonly Sample[]) => readonly Sample[];
 }
 
 export interface Trend {
   readonly name: string;
   readonly median: number;
-  /** Along the fitted line from the end of the warm-up, or from the median to that of the last period if that is more. */
+  /**
+   * The larger of two values: the rise of the fitted line since the end of the warm-up, and the last period's median
+   * minus the overall median.
+   */
   readonly growth: number;
   readonly allowed: number;
 }

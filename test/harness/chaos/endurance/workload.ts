@@ -47,7 +47,7 @@ export class Workload {
     const { stdin, stdout } = child;
     if (stdin === null || stdout === null) throw new Error("the clients have no pipes");
     createInterface({ input: stdout }).on("line", this.onLine);
-    stdin.on("error", () => undefined); // `ended` reports why
+    stdin.on("error", () => undefined); // `ended` reports the cause.
     const ended = once(child, "close").then(([code, signal]) => {
       if (code !== 0) throw new Error(`the clients ended with ${code ?? signal} in "${mode}": see ${log}`);
     });

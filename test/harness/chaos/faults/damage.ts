@@ -1,4 +1,4 @@
-/** Disks of a minority that lose what they held, or some of it; and one that has no room left. */
+/** Faults in which a minority of disks lose some or all of their data, or one disk fills up. */
 import {
   closeSync,
   existsSync,
@@ -16,7 +16,10 @@ import type { ChaosNode } from "../node.js";
 import { type Fault, type FaultInjector, NoEffect, one, type Scene } from "./fault-injector.js";
 import { serve } from "./processes.js";
 
-/** What has not been noticed by then lies where nobody reads; a node that does not accept its disk by then never will. */
+/**
+ * Corruption that is not detected within this time is in data that is not being read. A node that has not accepted its
+ * disk by then never will.
+ */
 const NOTICE_MS = 12_000;
 const FULL_MS = 10_000;
 
@@ -26,7 +29,7 @@ async function begin({ damage }: Scene, id: number): Promise<void> {
   damage.declare(id);
 }
 
-/** Whose disk it is, as the node itself wrote it. */
+/** The disk's directory id, as written by the node. */
 function directoryOf(node: ChaosNode): string {
   const file = join(node.dataDirectory, "quorum", "meta.properties");
   return existsSync(file) ? (/^directory\.id=(.*)$/m.exec(readFileSync(file, "utf8"))?.[1] ?? "") : "";
@@ -59,11 +62,14 @@ function byteAt({ path, position }: Pick<Flip, "path" | "position">): number | n
     closeSync(file);
     return read === 1 ? (buffer[0] ?? null) : null;
   } catch {
-    return null; // it was set aside
+    return null; // The node has moved the file aside.
   }
 }
 
-/** Flips one bit of a file of a stopped node. A file is drawn by its kind first, so that the few of the quorum are struck as often as the many segments. */
+/**
+ * Flips one bit in a file of a stopped node. The kind of file is chosen first, so that the few quorum files are hit as
+ * often as the many segments.
+ */
 function flip(node: ChaosNode, { kind, file, place, bit }: { readonly [name: string]: number }): Flip {
   const root = node.dataDirectory;
   const byKind = new Map<string, string[]>();
@@ -91,13 +97,15 @@ async function flipBit(scene: Scene, { nodes: [id = 0], with: drawn }: Fault): P
   const node = scene.cluster.node(id);
   await node.kill();
   const from = node.lineCount;
-  const flipped = flip(node, drawn as { readonly [name: string]: number }); // as drawn below
+  // The cast matches the parameters that are drawn below.
+  const flipped = flip(node, drawn as { readonly [name: string]: number });
   const what = `${flipped.path.slice(node.dataDirectory.length + 1)} at ${flipped.position}`;
   node.launch();
   const mended = await within(NOTICE_MS, () => (node.isReady && byteAt(flipped) !== flipped.byte ? true : null), 200);
   if (mended !== null) return `${what}: noticed, and replaced from the others`;
   const noticed = node.line(from, /damag|corrupt|repaired|recovery found lost|checksum/i) !== null || !node.isReady;
-  // Nobody may ever read that place again, or the node refuses the disk: an operator who knows of the damage replaces it.
+  // Either the corrupt byte may never be read again, or the node rejects the disk. Replace the disk, as an operator who
+  // knows about the corruption would.
   await node.kill();
   await node.disk.wipe();
   await node.serve();
@@ -112,7 +120,7 @@ async function fill({ cluster }: Scene, { nodes: [id = 0], forMs }: Fault): Prom
   const told = await within(FULL_MS, async () => ((await isFull()) ? true : null), 100);
   await sleep(forMs);
   free();
-  await command("sync", [node.disk.path]); // or a power loss would bring the files back
+  await command("sync", [node.disk.path]); // Without this sync, a power loss would bring the files back.
   await serve(cluster, [id]);
   if (told === null) throw new NoEffect("the node never said that its disk is full");
   return "no room left, and the node said so";

@@ -1,4 +1,7 @@
-/** A fault injector does the faults of one kind. Their nodes, times and details are drawn beforehand; injecting it tells what was seen of it. */
+/**
+ * A fault injector implements one kind of fault. A fault's nodes, times and parameters are drawn in advance, and
+ * injecting it returns the observed effect.
+ */
 import type { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import type { DamageTracker } from "../damage-tracker.js";
 import type { Cluster } from "../cluster.js";
@@ -7,14 +10,14 @@ import type { Need } from "../machine.js";
 /** One fault of a schedule. */
 export interface Fault {
   readonly kind: string;
-  /** Not before then; later if its nodes are still busy with another. */
+  /** The earliest start time. The fault starts later if another fault still occupies its nodes. */
   readonly atMs: number;
   readonly forMs: number;
   readonly nodes: readonly number[];
   readonly with: { readonly [name: string]: number | string | boolean };
 }
 
-/** Faults of one lane come one after another, those of different lanes at the same time, on different nodes. */
+/** A serial queue of faults. Faults in different queues run concurrently, on different nodes. */
 export type Lane = "machines" | "links" | "damage" | "bucket";
 
 export interface Scene {
@@ -26,20 +29,20 @@ export interface FaultInjector {
   readonly name: string;
   readonly lane: Lane;
   readonly needs: readonly Need[];
-  /** It takes from a disk what was durable, so the one before must be repaired. */
+  /** The fault destroys durable data, so the previous such fault must be repaired first. */
   readonly damages?: boolean;
-  /** A node may end by itself of it. */
+  /** The fault may cause a node to exit. */
   readonly fells?: boolean;
   readonly forMs: readonly [least: number, most: number];
-  /** What usually passes after that until its nodes serve again. */
+  /** The typical time from the end of the fault until its nodes serve again. */
   readonly afterMs: number;
   readonly nodes: (draws: SeededRandom, ids: readonly number[]) => readonly number[];
   readonly with?: (draws: SeededRandom) => Fault["with"];
-  /** Injects it and puts all back. @returns what was seen of it. @throws NoEffect */
+  /** Injects the fault and then reverts it. @returns the observed effect. @throws NoEffect */
   readonly inject: (scene: Scene, fault: Fault) => Promise<string>;
 }
 
-/** The fault was injected, or could not be, and nothing came of it. */
+/** The fault had no effect, or could not be injected. */
 export class NoEffect extends Error {
   override readonly name = "NoEffect";
 }

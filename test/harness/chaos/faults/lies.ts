@@ -1,6 +1,7 @@
 /**
- * A disk that says it has synced and has not, on every node, and then no power: records that were acknowledged are gone, and nobody could have kept them. Not
- * for ordinary runs. It shows that the judge sees a loss: a run with this fault must fail.
+ * Every node's disk reports syncs as successful without performing them, and then loses power. Acknowledged records are
+ * lost, and no system could have kept them. This fault is not for ordinary runs: it proves that the checker detects
+ * data loss, so a run with it must fail.
  */
 import { sleep } from "../commands.js";
 import { all, type FaultInjector, NoEffect } from "./fault-injector.js";

@@ -1,4 +1,7 @@
-/** Links that hold packets back, one way or both, lose some, or break connections. Clients are cut off too by some draws, and reach stale leaders by others. */
+/**
+ * Network faults that block packets in one or both directions, drop some packets, or reset connections. Depending on
+ * the random draw, clients are either isolated too or can still reach stale leaders.
+ */
 import { sleep } from "../commands.js";
 import { CLIENTS, type Cut, cut, narrow } from "../network.js";
 import { type Fault, type FaultInjector, NoEffect, one, type Scene, two } from "./fault-injector.js";
@@ -28,7 +31,7 @@ function link(
   };
 }
 
-/** All hosts but these nodes', and the clients' if they are to be cut off. */
+/** The addresses of all other nodes, plus the clients' address if the fault isolates the nodes from clients too. */
 function others({ nodes, with: { clients } }: Fault, hosts: readonly string[]): readonly string[] {
   return [...hosts.filter((_, i) => !nodes.includes(i + 1)), ...(clients === true ? [CLIENTS] : [])];
 }
@@ -50,7 +53,7 @@ export const LINK_FAULTS: readonly FaultInjector[] = [
   link("halves", { nodes: two, forMs: [1_000, 8_000] }, (fault, hosts) =>
     fault.nodes.map((node) => ({ node, from: others(fault, hosts), to: others(fault, hosts), how: "drop" })),
   ),
-  // The first two nodes and the last two see each other through the one in the middle alone.
+  // The first two nodes and the last two cannot reach each other, but all of them can reach the middle node.
   link(
     "bridge",
     { nodes: (draws, ids) => draws.shuffled(ids).slice(0, 4), forMs: [1_000, 8_000], with: () => ({}) },
@@ -71,7 +74,7 @@ export const LINK_FAULTS: readonly FaultInjector[] = [
         percent: Number(fault.with["percent"]),
       })),
   ),
-  // Heartbeats pass, records do not: a path whose packets may not be as long as both ends believe.
+  // Simulates a path MTU black hole: small packets such as heartbeats pass, but records do not.
   link("long-packets-lost", { nodes: one, forMs: [2_000, 8_000] }, (fault, hosts) =>
     fault.nodes.map((node) => ({
       node,

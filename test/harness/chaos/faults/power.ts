@@ -1,4 +1,4 @@
-/** Power that fails: what was not synced is gone, and with some luck the others hear nothing of it. */
+/** Power failures: unsynced data is lost, and the other nodes may get no notification that the connections are gone. */
 import { sleep } from "../commands.js";
 import { CLIENTS, cut } from "../network.js";
 import { all, type Fault, type FaultInjector, one, type Scene, two } from "./fault-injector.js";
@@ -7,7 +7,8 @@ import { serve } from "./processes.js";
 /** The disks are left unmounted. */
 async function darken({ cluster }: Scene, { nodes }: Fault): Promise<void> {
   const dark = nodes.map((id) => cluster.node(id));
-  for (const node of dark) node.signal("SIGSTOP"); // no process outlives its disk, not even for a moment
+  // Freeze the processes first, so that none keeps running after its disk has lost power.
+  for (const node of dark) node.signal("SIGSTOP");
   await Promise.all(dark.map(({ disk }) => disk.losePower()));
   await Promise.all(dark.map((node) => node.kill()));
   await Promise.all(dark.map(({ disk }) => disk.unmount()));
@@ -31,7 +32,7 @@ export async function losePower(scene: Scene, fault: Fault): Promise<string> {
   return `disk shut down, process gone${silent === true ? ", connections silent" : ""}`;
 }
 
-/** Power comes and goes: each time it fails while the node still recovers from the time before. */
+/** Repeated power failures, each while the node is still recovering from the previous one. */
 async function flicker(scene: Scene, fault: Fault): Promise<string> {
   const times = Number(fault.with["times"]);
   for (let i = 0; i < times; i++) {

@@ -1,4 +1,4 @@
-/** Processes that die, freeze, or are stopped as an operator stops them. */
+/** Faults that kill or freeze processes, or shut them down cleanly. */
 import { readFileSync } from "node:fs";
 import { sleep } from "../commands.js";
 import type { Cluster } from "../cluster.js";
@@ -27,12 +27,12 @@ async function pause({ cluster }: Scene, { nodes, forMs }: Fault): Promise<strin
   return "stopped, and silent";
 }
 
-/** As the kernel has it: R, S, D, T … */
+/** The process state reported by the kernel, such as R, S, D or T. */
 function stateOf(pid: number | null): string {
   return pid === null ? "gone" : (/\) (\S)/.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1] ?? "");
 }
 
-/** It runs a little, stands a little, again and again: a machine that has too much else to do. */
+/** Repeatedly pauses and resumes the process, to simulate an overloaded machine. */
 async function stutter({ cluster }: Scene, { nodes, forMs, with: { runMs, standMs } }: Fault): Promise<string> {
   const end = performance.now() + forMs;
   let times = 0;

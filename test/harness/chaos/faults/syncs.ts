@@ -1,4 +1,4 @@
-/** Disks whose syncs fail, are slow, or that stand still for a while; and a clock that jumps. */
+/** Disks with failing or slow syncs, disks that stall for a while, and clock jumps. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { command, sleep, within } from "../commands.js";
 import { type FaultInjector, NoEffect, one } from "./fault-injector.js";
@@ -7,13 +7,13 @@ import { tamper } from "./tamper.js";
 
 const END_MS = 20_000;
 
-/** Threads of a process that wait for a disk. */
+/** Counts the threads of a process that are blocked on disk I/O. */
 function stuckThreads(pid: number): number {
   return readdirSync(`/proc/${pid}/task`).filter((task) => {
     try {
       return /\) D /.test(readFileSync(`/proc/${pid}/task/${task}/stat`, "utf8"));
     } catch {
-      return false; // it has just ended
+      return false; // The thread has just exited.
     }
   }).length;
 }
@@ -71,7 +71,7 @@ export const SYNC_FAULTS: readonly FaultInjector[] = [
     async inject({ cluster }, { nodes: [id = 0], forMs }) {
       const node = cluster.node(id);
       const { pid } = node;
-      await node.disk.losePower(); // and the machine lives on
+      await node.disk.losePower(); // Only the disk fails: the process keeps running.
       const fell = await within(END_MS, () => (node.pid !== pid ? true : null));
       await node.kill();
       await node.disk.unmount();

@@ -1,9 +1,14 @@
-/** Syncs of a running process that fail, are late, or never happen though they succeed: strace changes what the kernel does with them. */
+/**
+ * Uses strace to make the syncs of a running process fail, complete late, or report success without being performed.
+ */
 import { spawn } from "node:child_process";
 
 const SYNCS = "fdatasync,fsync";
 
-/** @param calls the system calls to affect. @returns how to end it, which tells how many calls it reached */
+/**
+ * @param calls the system calls to affect.
+ * @returns a function that ends the tampering, and returns the number of affected calls
+ */
 export function tamper(pid: number, how: string, calls = SYNCS): () => Promise<number> {
   const tracer = spawn(
     "strace",
@@ -17,7 +22,7 @@ export function tamper(pid: number, how: string, calls = SYNCS): () => Promise<n
   );
   const gone = new Promise<void>((resolve) => tracer.on("close", () => resolve()));
   return async () => {
-    tracer.kill("SIGINT"); // it lets go of the process
+    tracer.kill("SIGINT"); // SIGINT makes strace detach from the process.
     await gone;
     return count;
   };

@@ -1,14 +1,14 @@
-/** A TCP proxy on loopback that harms chosen chunks. */
+/** A TCP proxy on loopback that injects faults into selected chunks. */
 import { once } from "node:events";
 import * as net from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export type Direction = "up" | "down";
-/** stall: nothing more passes, and the connection stays open. slow: at most 64 KiB in 20 ms. */
+/** stall: stops forwarding, but keeps the connection open. slow: forwards at most 64 KiB per 20 ms. */
 export type Harm = "cut" | "stall" | "flip" | "slow";
 export type Rule = (direction: Direction, chunk: Buffer) => Harm | null;
 
-/** Harms the chunk that completes each `bytes` in one direction, so many times. */
+/** Injects a fault after every `bytes` bytes in one direction, at most `times` times. */
 export function every(bytes: number, which: Direction, harm: Harm, times = 1): Rule {
   let passed = 0;
   return (direction, chunk) => {

@@ -1,4 +1,7 @@
-/** The server that s3.sh has installed, on loopback, with one bucket. It gets no variable of this machine, and reports to nobody. */
+/**
+ * Runs the S3 server that s3.sh installed, on loopback, with one bucket. The server inherits no environment variables,
+ * and sends no telemetry.
+ */
 import { spawn } from "node:child_process";
 import { generateKeyPairSync, sign as signWith } from "node:crypto";
 import { once } from "node:events";
@@ -11,7 +14,7 @@ import { sha256, sign } from "../../../../src/platform/host/object-store/s3/sign
 import { within } from "../../chaos/commands.js";
 
 export const IS_MINIO = process.env["S3_SERVER"] === "minio";
-/** The slow checks too. */
+/** Whether to run the slow checks too. */
 export const IS_ALL = process.env["S3_ALL"] === "yes";
 export const BUCKET = "backups";
 export const REGION = "eu-north-1";
@@ -24,7 +27,9 @@ export const environmentFor = (host: string) => ({
   AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
 });
 
-/** For nodes, which inherit the environment: also overrides any AWS account of this machine. */
+/**
+ * The environment for nodes. Nodes inherit this machine's environment, so it also overrides any AWS credentials there.
+ */
 export const nodeEnvironmentFor = (host: string) => ({
   ...Object.fromEntries(
     Object.keys(process.env).flatMap((name) => (name.startsWith("AWS_") ? [[name, ""] as const] : [])),
@@ -142,7 +147,7 @@ export async function startServer(program = process.env["S3_PROGRAM"] ?? "", par
     if ((await within(90_000, attempt, 100)) === null)
       throw new Error(`the server has not started: ${said.slice(-2_000)}`);
   };
-  /** After `kill`, with the same data and ports. */
+  /** Restarts the server after `kill`, with the same data and ports. */
   const restart = () => {
     running = launch();
     return untilAccepted("HEAD");

@@ -1,4 +1,7 @@
-/** The S3 store against a real server: the contract of all stores, the server's errors, and a network that harms transfers. */
+/**
+ * Tests the S3 store against a real server: the contract common to all stores, server errors, and network faults during
+ * transfers.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -53,7 +56,7 @@ async function proxied(tuning: Tuning = {}) {
 if (IS_ALL) storeContract(() => open());
 
 if (IS_ALL)
-  test("a list of more than one page is whole, and has nothing of a neighbour's prefix", async () => {
+  test("a listing of more than one page is complete, and excludes a neighbouring prefix", async () => {
     const location = newLocation();
     const store = open(location);
     await open(`${location}0`).put("neighbour", bytesOf(1));
@@ -63,10 +66,10 @@ if (IS_ALL)
     expect(await keysOf(store)).toEqual(keys);
   });
 
-test("the bucket can be named in the host", async () => {
+test("the bucket can be addressed through the host name", async () => {
   const location = newLocation();
   const client = new HttpClient(60_000);
-  const origin = server.environment.AWS_ENDPOINT_URL; // in place of DNS
+  const origin = server.environment.AWS_ENDPOINT_URL; // This stands in for DNS resolution.
   const http = { send: (request: HttpRequest) => client.send({ ...request, origin }), close: () => client.close() };
   const store = open(location, {}, { http }, { s3Endpoint: `http://s3.test:${server.port}`, s3Addressing: "virtual" });
   await store.put("a", bytesOf(1));
@@ -91,7 +94,7 @@ if (IS_MINIO)
   });
 
 describe("errors", () => {
-  /** The upload is large enough to be refused before it is sent. */
+  /** The upload is large enough to be rejected before its body is sent. */
   async function expectRefused(store: ReturnType<typeof open>, reason: RegExp) {
     for (const call of [
       () => store.put("a", bytesOf(8 * MIB)),
@@ -102,7 +105,7 @@ describe("errors", () => {
       await expect(call()).rejects.toThrow(reason);
   }
 
-  test("a bucket that does not exist is no empty store", async () => {
+  test("a missing bucket is not mistaken for an empty store", async () => {
     const store = open("s3://no-such-bucket");
     for (const call of [() => store.get("a"), () => store.list("")])
       await expect(call()).rejects.toThrow("has no bucket no-such-bucket");
@@ -132,13 +135,13 @@ describe("errors", () => {
       /clock is 3 d.* ahead of the server's/,
     ));
 
-  // SeaweedFS has no regions, and this test gives it no issuer of tokens.
+  // SeaweedFS has no regions, and this test configures no token issuer for it.
   if (!IS_MINIO) return;
 
-  test("a wrong region is answered with the right one", () =>
+  test("the error for a wrong region names the correct region", () =>
     expectRefused(open(undefined, { AWS_REGION: "us-west-2" }), new RegExp(`use --s3-region ${REGION}$`)));
 
-  test("a web identity token gives the rights of its role, and the missing one is named", async () => {
+  test("a web identity token grants the permissions of its role, and a missing permission is named", async () => {
     const location = newLocation();
     await open(location).put("a", bytesOf(9));
     const file = join(server.folder, "token");
@@ -160,19 +163,22 @@ describe("a bad network", () => {
   const STALL_MS = 1_000;
   const stall: readonly Harm[] = IS_ALL ? ["stall"] : [];
 
-  test.for<Harm>(["cut", "flip", ...stall])("an upload is repeated after a %s, and a part alone", async (harm) => {
-    const { proxy, store, direct } = await proxied(harm === "stall" ? { stallMs: STALL_MS } : {});
-    proxy.rule = every(MIB, "up", harm);
-    await store.put("small", SMALL);
-    proxy.rule = every(2 * PART_BYTES + MIB / 2, "up", harm);
-    proxy.bytes.up = 0;
-    await store.put("large", inChunks(LARGE));
-    expect(proxy.harmed).toBe(2);
-    if (harm !== "stall") expect(proxy.bytes.up).toBeLessThan(LARGE.length + 2 * MIB); // a busy server can stall too
-    expect([await direct.get("small"), await direct.get("large")].map(digest)).toEqual([SMALL, LARGE].map(digest));
-  });
+  test.for<Harm>(["cut", "flip", ...stall])(
+    "an upload is retried after a %s, and a multipart upload retries only the failed part",
+    async (harm) => {
+      const { proxy, store, direct } = await proxied(harm === "stall" ? { stallMs: STALL_MS } : {});
+      proxy.rule = every(MIB, "up", harm);
+      await store.put("small", SMALL);
+      proxy.rule = every(2 * PART_BYTES + MIB / 2, "up", harm);
+      proxy.bytes.up = 0;
+      await store.put("large", inChunks(LARGE));
+      expect(proxy.harmed).toBe(2);
+      if (harm !== "stall") expect(proxy.bytes.up).toBeLessThan(LARGE.length + 2 * MIB); // a busy server can stall too
+      expect([await direct.get("small"), await direct.get("large")].map(digest)).toEqual([SMALL, LARGE].map(digest));
+    },
+  );
 
-  test("an upload that is always cut is given up, and leaves the old object and no parts", async () => {
+  test("an upload that is always interrupted fails, and leaves the old object and no parts", async () => {
     const { proxy, store, direct } = await proxied();
     await direct.put("a", bytesOf(1));
     proxy.rule = every(MIB, "up", "cut", 20);
@@ -201,9 +207,9 @@ describe("a bad network", () => {
       ]).toEqual([1, 0]);
     });
 
-  test.for<Harm>(["cut", ...stall])("a download goes on where it was after a %s", async (harm) => {
+  test.for<Harm>(["cut", ...stall])("a download resumes from its last position after a %s", async (harm) => {
     const { proxy, store, direct } = await proxied(harm === "stall" ? { stallMs: STALL_MS } : {});
-    const times = harm === "cut" ? 14 : 1; // more than the attempts of a request
+    const times = harm === "cut" ? 14 : 1; // 14 is more than the attempt limit of a single request.
     await direct.put("a", LARGE);
     proxy.rule = every(MIB / 2, "down", harm, times);
     expect(digest(await store.get("a", { start: 7, end: 10 * MIB }))).toBe(digest(LARGE.subarray(7, 10 * MIB)));
@@ -211,7 +217,7 @@ describe("a bad network", () => {
     expect(proxy.bytes.down).toBeLessThan(10 * MIB + times * 256 * 1024);
   });
 
-  test("a download does not go on in another object of the same key", async () => {
+  test("a download does not resume if the object was replaced under the same key", async () => {
     const { proxy, store, direct } = await proxied();
     await direct.put("a", SMALL);
     proxy.rule = every(MIB, "down", "cut");
@@ -223,14 +229,14 @@ describe("a bad network", () => {
   });
 
   if (IS_ALL)
-    test("a slow transfer takes longer than a stall may, and is not repeated", async () => {
+    test("a slow transfer may take longer than the stall timeout, and is not retried", async () => {
       const notes: string[] = [];
       const { proxy, store, direct } = await proxied({
         partBytes: 16 * MIB,
         stallMs: 3 * STALL_MS,
         note: (text) => notes.push(text),
       });
-      const bytes = bytesOf(12 * MIB); // 3.8 s or more
+      const bytes = bytesOf(12 * MIB); // The transfer takes at least 3.8 s.
       await direct.put("down", bytes);
       proxy.rule = () => "slow";
       const [read] = await Promise.all([store.get("down"), store.put("up", bytes)]);

@@ -1,7 +1,7 @@
 import { defineConfig } from "vitest/config";
 import type { TestCase } from "vitest/node";
 
-// One line for each test, as run.sh counts them.
+// Prints one line per test, because run.sh counts those lines.
 const lines = {
   onTestCaseResult(test: TestCase) {
     const result = test.result();

@@ -1,9 +1,12 @@
-/** Apache Kafka 4.3.1's recorded answers to random share requests, against a node of the build. `compare/main.mjs --help` says how to record others. */
+/**
+ * Compares a node of this build with Apache Kafka 4.3.1's recorded responses to random share requests.
+ * `compare/main.mjs --help` explains how to record more.
+ */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-test("random share requests are answered as by Apache Kafka, but for the listed differences", () => {
+test("random share requests get the same responses as from Apache Kafka, except for listed differences", () => {
   const main = join(__dirname, "compare/main.mjs");
   const { status, stdout, stderr } = spawnSync(process.execPath, [main, "--recorded"], {
     encoding: "utf8",

@@ -34,7 +34,7 @@ test("a listing of 1,100 objects in 12 partitions has two pages", async () => {
   expect(await allKeys(store, "c/")).toEqual(keys);
 });
 
-test("the server detects corruption of an upload, and a cut download resumes", async () => {
+test("the server detects corruption of an upload, and an interrupted download resumes", async () => {
   const proxy = new Proxy();
   onTestFinished(() => proxy.close());
   const store = open({ AWS_ENDPOINT_URL: await proxy.start(server.port) });

@@ -1,4 +1,4 @@
-// run.mjs also checks it as shop.mts and shop.cts. The project has no types of Node.
+// run.mjs also checks this file as shop.mts and shop.cts. The project has no Node type definitions.
 import { startCluster, type Cluster } from "kontiki";
 import type { ClusterOptions } from "kontiki/dist/app/cluster.js";
 import { openQueue, QueueError, type Job } from "kontiki/queue";

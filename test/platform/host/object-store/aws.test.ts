@@ -52,7 +52,7 @@ describe.each([
     expect(aws.requests).toHaveLength(sent);
   });
 
-  test("a busy agent is asked again", async () => {
+  test("a request to a busy agent is retried", async () => {
     const aws = await AwsMock.start();
     aws.override = () => (aws.requests.length === 0 ? [429, ""] : null);
     await open(aws.variables("container")).put("a", BYTES);

@@ -1,4 +1,4 @@
-/** Responses that a real server rarely sends. test/harness/foreign/tiered has the real servers. */
+/** Tests responses that a real server rarely sends. test/harness/foreign/tiered tests against real servers. */
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
@@ -48,7 +48,7 @@ test.each([
   ["use AWS_REGION=eu-west-1", "unavailable", error(400, "Malformed", "<Region>eu-west-1</Region>")],
   ["check AWS_ENDPOINT_URL_S3 and AWS_REGION", "unavailable", error(301, "PermanentRedirect")],
   ["reduce the retention", "unavailable", error(507, "StorageFull")],
-])("an error that says %j is %s, and is not retried", async (text, code, reply) => {
+])("an error response %j is classified as %s and is not retried", async (text, code, reply) => {
   const { store, requests } = await scripted([reply]);
   const failure = await store.get("a").catch((thrown: unknown) => thrown);
   expect(failure).toMatchObject({ name: "ObjectStoreError", code });

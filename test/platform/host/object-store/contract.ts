@@ -1,4 +1,4 @@
-/** What every ObjectStore promises. test/harness/foreign/tiered also runs it on real servers. */
+/** The ObjectStore contract. test/harness/foreign/tiered also runs it against real servers. */
 import { expect, test } from "vitest";
 import type { ObjectStore } from "../../../../src/platform/world/object-store.js";
 import { bytesOf, digest, MIB } from "../../../tools/backup/store/contract.js";
@@ -9,7 +9,7 @@ export async function allKeys(store: ObjectStore, prefix = "", after?: string): 
   return isTruncated ? [...keys, ...(await allKeys(store, prefix, keys.at(-1)))] : keys;
 }
 
-/** @param open an empty store */
+/** @param open returns an empty store */
 export function objectStoreContract(open: () => ObjectStore): void {
   test("an object is read whole or in ranges, until it is removed", async () => {
     const store = open();
@@ -53,7 +53,7 @@ export function objectStoreContract(open: () => ObjectStore): void {
         );
   });
 
-  test("a key cannot lead out of the location", async () => {
+  test("a key cannot escape the store's location", async () => {
     const store = open();
     for (const call of [() => store.get("../a"), () => store.list("../"), () => store.remove("a/../../b")])
       await expect(call()).rejects.toMatchObject({ code: "corrupt" });

@@ -78,7 +78,7 @@ test("a listing hides temporary files, and removes abandoned ones with their dir
   expect(fs.readdirSync(root)).toEqual([]);
 });
 
-test("an absent directory is unavailable, which says nothing about its objects", () =>
+test("a missing directory is reported as unavailable, not as missing objects", () =>
   expect(openObjectStore(join(root, "unmounted")).get("a")).rejects.toMatchObject({ code: "unavailable" }));
 
 test.skipIf(process.platform === "win32")("hung reads time out, and leave threads for other I/O", async () => {
@@ -99,7 +99,7 @@ test.each([
   "s3://bucket/a?key=hunter2",
   "gs://bucket",
   '"s3://bucket"',
-])("%s stops the start, and is not quoted", (url) =>
+])("%s fails startup and is not echoed in the error", (url) =>
   expect(startCluster({ settings: { "remote.log.storage.url": url } })).rejects.toThrow(
     /^remote.log.storage.url: expected s3:(?!.*hunter2)/,
   ),

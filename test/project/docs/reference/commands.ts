@@ -45,7 +45,7 @@ export function commandsPage(): string {
   ]);
 }
 
-/** All that the help lists, at any depth. */
+/** Returns every command that the help lists, including nested subcommands. */
 export function everyCommand(parent: Command): readonly Command[] {
   return subcommandsOf(parent).flatMap((command) => [command, ...everyCommand(command)]);
 }
@@ -63,7 +63,10 @@ export function pathOf(command: Command): string {
 
 type Row = readonly string[];
 
-/** The rows, by their text, that at least three commands have. A command with another meaning keeps its own row. */
+/**
+ * Returns the option rows that at least three commands share, keyed by their text. A command that describes an option
+ * differently keeps its own row.
+ */
 function sharedRows(commands: readonly Command[]): ReadonlyMap<string, Row> {
   const rows = commands.flatMap((command) =>
     optionsOf(command)
@@ -115,7 +118,7 @@ function defaultSubcommand(command: Command): string {
   return typeof name === "string" ? `The default subcommand is ${code(name)}.` : "";
 }
 
-/** What a command's help has after its options, except for the examples. */
+/** The help text that follows a command's options, without the examples. */
 function textAfterHelp(command: Command): string {
   let printed = "";
   command.configureOutput({ writeOut: (text) => (printed += text) }).outputHelp();

@@ -82,7 +82,7 @@ function exportsOf(file: string): readonly Declaration[] {
   });
 }
 
-/** What a user calls comes first, then its options, then the rest in the order of the source. */
+/** Orders callable declarations first, then their options, then the rest in source order. */
 function inReadingOrder(declarations: readonly Declaration[]): readonly Declaration[] {
   const main = declarations.find(ts.isFunctionDeclaration) ?? declarations.find(ts.isClassDeclaration);
   const options = declarations.find((declaration) => nameOf(declaration).endsWith("Options"));

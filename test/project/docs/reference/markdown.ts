@@ -1,4 +1,4 @@
-/** What the generated pages have in common: their first line, tables and links. */
+/** Helpers for the generated pages: header line, tables and links. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -8,7 +8,7 @@ export function read(path: string): string {
   return readFileSync(join(ROOT, path), "utf8");
 }
 
-/** Joins blocks to a page, and leaves out the empty ones. @param source where to change what the page says */
+/** Joins the non-empty blocks into a page. @param source where to edit the page's content */
 export function page(title: string, source: string, blocks: readonly string[]): string {
   const note = `<!-- \`npm run docs\` writes this page from ${source}. -->`;
   return `${[`# ${title}`, note, ...blocks].filter((block) => block !== "").join("\n\n")}\n`;

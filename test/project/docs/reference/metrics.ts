@@ -1,5 +1,5 @@
 /**
- * Writes docs/reference/metrics.md. Names, types and meanings are those that the source gives to its Meter. Labels
+ * Writes docs/reference/metrics.md. Names, types and descriptions come from the source's Meter registrations. Labels
  * exist only in the samples of a running node, so metric-sections.ts lists them.
  */
 import { vi } from "vitest";
@@ -63,7 +63,7 @@ export function declaredMetrics(): readonly Metric[] {
   return [...metrics.values()];
 }
 
-/** Takes the place of any object: each property and each call gives itself again, except for `meter`. */
+/** A stub for any object: every property access and call returns the stub itself, except for `meter`. */
 function standIn(meter: Meter): never {
   const known: { readonly [key: string | symbol]: unknown } = {
     meter,
@@ -74,10 +74,10 @@ function standIn(meter: Meter): never {
     get: (_, key) => (Object.hasOwn(known, key) ? known[key] : self),
     apply: () => self,
   });
-  return self as never; // it fits every parameter
+  return self as never; // `never` is assignable to every parameter
 }
 
-/** Where a metric stands on the page, and its labels: the first rule that matches its name decides. */
+/** Returns a metric's section and labels, from the first rule that matches its name. */
 export function ruleFor(name: string): { readonly title: string; readonly labels: readonly string[] } | null {
   for (const { title, rules } of SECTIONS)
     for (const [pattern, ...labels] of rules) if (pattern.test(name)) return { title, labels };

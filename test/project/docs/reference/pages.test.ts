@@ -1,4 +1,4 @@
-/** The references of commands, metrics and the library say what the code says. `npm run docs` writes them. */
+/** The command, metric and library references match the code. `npm run docs` regenerates them. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -15,7 +15,7 @@ test.each([
   ["commands", commandsPage],
   ["metrics", () => metricsPage(metrics)],
   ["library", libraryPage],
-])("the reference of %s is what the code says; `npm run docs` writes it", async (name, write) => {
+])("the reference of %s matches the code (npm run docs regenerates it)", async (name, write) => {
   await expect(write()).toMatchFileSnapshot(join(ROOT, `docs/reference/${name}.md`));
 });
 

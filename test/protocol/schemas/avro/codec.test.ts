@@ -48,7 +48,7 @@ test.each([
   [logical("long", "timestamp-nanos"), '"2262-04-11T23:47:16.854775807Z"', "feffffffffffffffff01"],
   [logical("long", "local-timestamp-micros"), '"1970-01-01T00:00:00.000001"', "02"],
   [logical("int", "timestamp-millis"), "1", "02"],
-])("%j has %s for its bytes, both ways", (schema, json, hex) => {
+])("%j encodes to and decodes from %s", (schema, json, hex) => {
   expect(decode(schema, hex)).toBe(json);
   expect(encode(schema, json)).toBe(hex);
 });
@@ -68,13 +68,13 @@ test.each([
   [PRICE, "1.500e1", "15.00"],
   [record("R", [field("a", ["null", "int"], { default: null })]), "{}", '{"a":null}'],
   [record("R", [field("a", [map("int"), "int"], { default: { int: 1 } })]), "{}", '{"a":{"map":{"int":1}}}'],
-])("%j also takes %s", (schema, json, same) => expect(decode(schema, encode(schema, json))).toBe(same));
+])("%j also accepts %s", (schema, json, same) => expect(decode(schema, encode(schema, json))).toBe(same));
 
 test.each([
   [PRICE, '"\\u007fÿ"', "00047fff", "327.67"],
   [fixed("F", 2, { ...MONEY, type: "fixed" }), "327.67", "7fff", "327.67"],
   [logical("long", "time-micros"), "-1", "01", "-1"],
-])("%j takes the invalid %s only as a raw value, and shows it with a warning", (schema, json, hex, shown) => {
+])("%j accepts the invalid %s only as a raw value, and shows it with a warning", (schema, json, hex, shown) => {
   const [codec, warnings] = [codecOf(schema), new Array<string>()];
   expect(() => codec.encode(json)).toThrow("--raw-values");
   const bytes = Buffer.from(codec.encode(json, { rawValues: true }));
@@ -113,7 +113,7 @@ test("raw values that were allowed for another field do not turn a quoted price 
   expect(warnings.join().match(/"[^"]+"/g)).toEqual(['"5"', '"N/A"', '"9.99"']);
 });
 
-test("blocks may come with their size", () => expect(decode(array("int"), "03040204020600")).toBe("[1,2,3]"));
+test("a block may have a size prefix", () => expect(decode(array("int"), "03040204020600")).toBe("[1,2,3]"));
 
 test.each([
   ["int", "2147483648", "At $: expected int, found 2147483648"],
@@ -141,7 +141,7 @@ test.each([
   [TIMESTAMP, '"2023-02-30T00:00:00Z"', 'such as "1970-01-01T00:00:00.000Z"'],
   [TIMESTAMP, '"2023-02-01T00:00:00.0001Z"', "expected long or a timestamp"],
   [logical("long", "timestamp-nanos"), '"2263-01-01T00:00:00Z"', "expected long or a timestamp"],
-])("%j refuses %s", (schema, json, message) => expect(() => encode(schema, json)).toThrow(message));
+])("%j rejects %s", (schema, json, message) => expect(() => encode(schema, json)).toThrow(message));
 
 describe("hostile records", () => {
   const HUGE = "feffffffffffffff7f";
@@ -162,21 +162,21 @@ describe("hostile records", () => {
     ["an unknown branch", ["null"], "02", "index 1 is out of range for 1 union branches"],
     ["an unknown symbol", enumOf("E", ["A"]), "01", "index -1 is out of range for 1 enum symbols"],
     ["bytes after the value", "int", "0000", "1 unexpected bytes after the end"],
-  ])("%s is refused", (_, schema, hex, message) => expect(() => decode(schema, hex)).toThrow(message));
+  ])("%s is rejected", (_, schema, hex, message) => expect(() => decode(schema, hex)).toThrow(message));
 
-  test("nesting is taken up to the limit, both ways", () => {
+  test("nesting is accepted up to the limit, in encoding and decoding", () => {
     const json = (depth: number) => `${'{"next":'.repeat(depth)}null${"}".repeat(depth)}`;
     expect(decode(LIST, encode(LIST, json(200)))).toBe(json(200));
     expect(() => encode(LIST, json(201))).toThrow("nested deeper than 200");
     expect(() => decode(LIST, `${"02".repeat(200)}00`)).toThrow("nested deeper than 200");
   });
 
-  test("defaults that double with each level are refused", () => {
+  test("defaults that double with each level are rejected", () => {
     expect(() => encode(doubling(60, "null", { default: {} }), "{}")).toThrow("too large");
   });
 });
 
-/** A schema, and a maker of its values as avsc has them. */
+/** Returns a random schema and a generator of its values in avsc's representation. */
 function drawType(draw: Draw, depth: number, name: string): { schema: unknown; name: string; value: () => unknown } {
   const some = <Item>(make: (index: number) => Item) => Array.from({ length: draw(4) }, (_, index) => make(index));
   const plain = (kind: string, value: () => unknown) => ({ schema: kind, name: kind, value });
@@ -219,7 +219,7 @@ function drawType(draw: Draw, depth: number, name: string): { schema: unknown; n
   return choices[draw(choices.length)]?.() ?? plain("null", () => null);
 }
 
-test("random records agree with avsc, and damaged ones are read or refused", () => {
+test("random records agree with avsc, and corrupt records are decoded or rejected", () => {
   for (let seed = 0; seed < 300; seed++) {
     const draw = drawsFrom(seed);
     const { schema: type, value } = drawType(draw, 4, "T");

@@ -1,4 +1,4 @@
-/** Short ways to write Avro schemas in tests. */
+/** Shorthands for Avro schemas in tests. */
 import { AVRO } from "../../../../src/protocol/schemas/avro/schema-format-adapter.js";
 
 export const field = (name: string, type: unknown, more: object = {}) => ({ name, type, ...more });

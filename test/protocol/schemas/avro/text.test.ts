@@ -5,7 +5,7 @@ import { array, doubling, enumOf, field, fixed, parse, record } from "./schemas.
 
 const textOf = (schema: unknown) => JSON.stringify(schema);
 
-/** Also checks that the result stays as it is. */
+/** Also checks that printing is idempotent. */
 function print(text: string, form: SchemaForm = "stored", ...imported: unknown[]): string {
   const imports = imported.map((schema) => ({ name: "other", text: textOf(schema) }));
   const printed = AVRO.print(AVRO.parse({ text, imports }, "strict"), form);
@@ -95,7 +95,7 @@ test.each([
   [[array("int"), array("long")], "the union has array twice"],
   [["null", ["int"]], "a union cannot contain a union"],
   [record("R", [field("a", fixed("F", 1)), field("b", fixed("F", 2))]), "In fixed F: it is defined twice"],
-])("what cannot be understood is always refused: %#", (schema, message) => {
+])("a schema that cannot be interpreted is always rejected: %#", (schema, message) => {
   expect(() => parse(schema, "lenient")).toThrow(SchemaError);
   expect(() => parse(schema)).toThrow(message);
 });
@@ -111,12 +111,12 @@ test.each([
   [withField(["null", "int"], { default: "null" }), "not a valid null or int"],
   [withField(record("S", [field("b", "int")]), { default: {} }), "not a valid record S"],
   [withField("R", { default: {} }), "not a valid record R"],
-])("a bad name or default is taken only from what is stored: %#", (schema, message) => {
+])("an invalid name or default is accepted only in an already stored schema: %#", (schema, message) => {
   expect(() => parse(schema)).toThrow(message);
   expect(JSON.parse(AVRO.print(parse(schema, "lenient"), "stored"))).toEqual(schema);
 });
 
-test("a fault in a reference names it", () => {
+test("an error in a referenced schema names the reference", () => {
   const source = { text: '"int"', imports: [{ name: "n.Other", text: '"Gone"' }] };
   expect(() => AVRO.parse(source, "strict")).toThrow("In the reference n.Other: In the schema: the type Gone is not");
 });
@@ -127,7 +127,7 @@ test("defaults that contain each other are checked once", () => {
   expect(print(valid)).toBe(valid);
 });
 
-test.each([70, 3_000])("a schema whose stored form would be too deep is refused: %i names", (count) => {
+test.each([70, 3_000])("a schema whose stored form would be too deep is rejected: %i names", (count) => {
   const link = (at: number) => record(`C${at}`, at === count ? [] : [field("a", `C${at + 1}`)]);
   expect(() => parse(Array.from({ length: count + 1 }, (_, at) => link(at)))).toThrow("nested deeper than 200 levels");
 });

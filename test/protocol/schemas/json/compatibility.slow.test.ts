@@ -23,7 +23,10 @@ const SUBSCHEMAS = "COMBINED_TYPE_SUBSCHEMAS_CHANGED";
 
 type Row = [change: string, wide: unknown, narrow: unknown, ...differences: string[]];
 
-/** From the wide schema to the narrow one breaks as stated. The way back is compatible. */
+/**
+ * Changing from the wide schema to the narrow schema is incompatible for the stated reason. The reverse change is
+ * compatible.
+ */
 // prettier-ignore
 const NARROWINGS: Row[] = [
   ["anything gets a type", {}, S, "TYPE_CHANGED #/"],
@@ -106,10 +109,13 @@ const NARROWINGS: Row[] = [
   ["a keyword beside a reference counts from 2019 on", { ...ref("a"), $defs: { a: S }, maxLength: 1 }, { $schema: DRAFT_2019, ...ref("a"), $defs: { a: S }, maxLength: 1 }, "TYPE_CHANGED #/"],
 ];
 
-test.each(NARROWINGS)("it breaks if %s, and not the other way", (_, wide, narrow, ...differences) => {
-  expect(breaks(wide, narrow)).toEqual(differences);
-  expect(breaks(narrow, wide)).toEqual([]);
-});
+test.each(NARROWINGS)(
+  "a change is incompatible if %s, and its reverse is compatible",
+  (_, wide, narrow, ...differences) => {
+    expect(breaks(wide, narrow)).toEqual(differences);
+    expect(breaks(narrow, wide)).toEqual([]);
+  },
+);
 
 // prettier-ignore
 test.each<Row>([
@@ -121,7 +127,7 @@ test.each<Row>([
   ["a dependency changes", needs({ a: ["b"] }), needs({ a: ["c"] }), "DEPENDENCY_ARRAY_CHANGED #/dependencies/a"],
   ["an alternative is replaced", { anyOf: [S, N] }, { anyOf: [S, NULL] }, `${SUBSCHEMAS} #/`],
   ["a required property is added to a closed model", closed(), closed({ a: S }, { required: ["a"] }), "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL #/properties/a"],
-])("it breaks both ways if %s", (_, older, newer, ...differences) => {
+])("a change is incompatible in both directions if %s", (_, older, newer, ...differences) => {
   expect(breaks(older, newer)).toEqual(differences);
   expect(breaks(newer, older)).not.toEqual([]);
 });
@@ -141,7 +147,7 @@ test.each<Row>([
   ["the first fitting alternative is needed by another", { anyOf: [I, N] }, { anyOf: [number({ title: "n" }), integer({ title: "i" })] }],
   ["an only part changes its keyword", { anyOf: [S] }, { allOf: [S] }],
   ["keywords change that Confluent's registry does not compare", string({ format: "uri", if: S }), string({ format: "date", if: N })],
-])("it is compatible if %s", (_, older, newer) => expect(breaks(older, newer)).toEqual([]));
+])("a change is compatible if %s", (_, older, newer) => expect(breaks(older, newer)).toEqual([]));
 
 test("a message names the field and both sides", () => {
   const [writer, reader] = [closed({ id: of(["null", "string"])(), note: S }), closed({ id: S })];
@@ -154,7 +160,7 @@ test("a message names the field and both sides", () => {
 const times = <T>(count: number, each: (i: number) => T) => Array.from({ length: count }, (_, i) => each(i));
 const byIndex = (schemas: readonly unknown[]) => Object.fromEntries(schemas.entries());
 
-test("what was assumed of a recursion is taken back when it fails", () => {
+test("compatibility assumed during recursion is retracted if the comparison fails", () => {
   // While the first alternatives are compared, b is assumed to be compatible. It must not stay so for the property.
   const schema = (leaf: object, more: object[]) =>
     open(
@@ -180,14 +186,17 @@ test("thousands of alternatives are matched, and too many to try are never calle
   expect(breaks(codes(0, "a"), codes(3_000, "a"))).toEqual(["TOO_COMPLEX #/"]);
 });
 
-test("a pattern that would backtrack for years is evaluated at once", () => {
+test("a pattern that would backtrack for years is evaluated quickly", () => {
   const name = `${"a".repeat(60)}!`;
   expect(breaks(closed({ [name]: S }), patterned({ "^(a+)+$": S }))).toEqual([
     `PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/${name}`,
   ]);
 });
 
-/** Without defaults, overlapping `oneOf` and keywords that are not compared, a verdict is a promise about data. */
+/**
+ * Omits defaults, overlapping `oneOf` and keywords that are not compared, so that a compatible result guarantees that
+ * the reader accepts the writer's data.
+ */
 function drawSchema(draw: Draw, depth: number): unknown {
   const inner = () => drawSchema(draw, depth - 1);
   const some = (more: object) => Object.fromEntries(Object.entries(more).filter(() => draw(2) === 0));
@@ -205,7 +214,7 @@ function drawSchema(draw: Draw, depth: number): unknown {
   return choices[draw(depth === 0 ? 4 : choices.length)]?.();
 }
 
-test("where a reader is called compatible, ajv finds no value of the writer that it refuses", () => {
+test("according to ajv, a compatible reader accepts every value that the writer accepts", () => {
   const draw = drawsFrom(48);
   const leaves = [null, 0, 1, 2, 3, 1.5, "", "a", "abc", [], {}];
   const pairs = leaves.flatMap((a) => leaves.flatMap((b) => [[a, b], { a, b }]));

@@ -49,12 +49,12 @@ test.each([
   [{ $ref: "https://example.com/a.json" }, "Remote schemas are not fetched"],
   [{ $ref: "#" }, "resolves only to itself"],
   [{ items: { $ref: "#/$defs/a" }, $defs: { a: { $ref: "#/$defs/b" }, b: { $ref: "#/$defs/a" } } }, "only to itself"],
-])("%j is refused", (schema, reason) => {
+])("%j is rejected", (schema, reason) => {
   expect(() => parse(schema)).toThrow(SchemaError);
   expect(() => parse(schema)).toThrow(reason);
 });
 
-test("a schema beyond the limits of size and depth is refused", () => {
+test("a schema beyond the size or depth limit is rejected", () => {
   expect(() => parse({ title: "x".repeat(4 * 1024 * 1024) })).toThrow("more than 4194304 bytes");
   expect(() => parse(`${'{"not":'.repeat(200)}{}${"}".repeat(200)}`)).toThrow("deeper than 200");
   parse(`{"$schema":"${DRAFT_2020}",${'"not":{'.repeat(199)}${"}".repeat(200)}`);
@@ -70,7 +70,7 @@ test("a stored schema is read and compared although it is invalid", () => {
   expect(JSON_SCHEMA.incompatibilities(schema(), schema())).toEqual([]);
 });
 
-describe("a reference leads to its schema", () => {
+describe("a reference resolves to its schema", () => {
   const items = ($ref: string, more: object = {}) => ({ type: "array", items: { $ref }, ...more });
   const id = "https://example.com/a/root.json";
   test.each([

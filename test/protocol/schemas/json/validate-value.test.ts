@@ -29,7 +29,7 @@ test.each([
   ['{"type": "integer", "enum": [100]}', "1.0e2", null],
   ['{"$ref": "#/definitions/a", "type": "null", "definitions": {"a": true}}', "1", null],
   ['{"allOf": [{"$ref": "#"}]}', "1", "At $: schemas apply more than 800 levels deep"],
-])("%s takes %s or says why not", (schema, value, message) => expect(misfit(schema, value)).toBe(message));
+])("%s accepts %s or explains the mismatch", (schema, value, message) => expect(misfit(schema, value)).toBe(message));
 
 const VALUES = [null, true, 0, 1, 2, 2.5, -3, "", "a", "ab", "😀"] as const;
 const TYPES = ["null", "boolean", "integer", "number", "string", "array", "object"] as const;
@@ -67,7 +67,7 @@ function schemaOf(draw: Draw, isNew: boolean, depth: number): unknown {
 test.each([
   ["http://json-schema.org/draft-07/schema#", new Ajv({ strict: false, validateSchema: false })],
   ["https://json-schema.org/draft/2020-12/schema", new Ajv2020({ strict: false, validateSchema: false })],
-])("random values get the verdict of ajv in %s", ($schema, ajv) => {
+])("validation of random values agrees with ajv in %s", ($schema, ajv) => {
   const draw = drawsFrom(48);
   let refused = 0;
   for (let round = 0; round < 150; round++) {

@@ -81,7 +81,7 @@ test("a scalar may be replaced by those of its class, and by no other", () => {
       );
 });
 
-test("an imported message is compared by its fields, also if it contains itself", () => {
+test("an imported message is compared by its fields, even if it is recursive", () => {
   const importing = (type: string) =>
     parse(proto3('import "c.proto"; message M { c.C c = 1; }'), {
       "c.proto": proto3(`package c; message C { C next = 1; ${type} id = 2; } message Unused { ${type} id = 1; }`),
@@ -103,7 +103,7 @@ test("the number of reasons has a limit", () => {
   expect(PROTOBUF.incompatibilities(parse("message A {}"), parse(many))).toHaveLength(SCHEMA_LIMITS.differences);
 });
 
-test.each(CORPUS)("%s.proto and its descriptor read each other", (name) => {
+test.each(CORPUS)("%s.proto and its descriptor are compatible in both directions", (name) => {
   const text = parse(corpus(name));
   const descriptor = parse(PROTOBUF.print(text, "serialized"));
   expect([found(text, descriptor), found(descriptor, text)]).toEqual(["", ""]);

@@ -1,4 +1,4 @@
-/** Records. test/harness/foreign/buf.sh compares random ones with those of @bufbuild/protobuf. */
+/** Protobuf record encoding. test/harness/foreign/buf.sh compares random records with @bufbuild/protobuf. */
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/schema-format-interface.js";
@@ -9,7 +9,7 @@ import { corpus, parse, proto2, proto3 } from "./schemas.js";
 const WELL_KNOWN = ["any", "duration", "field_mask", "struct", "timestamp", "wrappers"];
 const IMPORTS = WELL_KNOWN.map((name) => `import "google/protobuf/${name}.proto";`).join("");
 
-/** Of a message with these fields, in the package of the well-known types. */
+/** Returns the codec for a message with these fields, declared in the package of the well-known types. */
 const codecOf = (fields: string, syntax = proto3) =>
   PROTOBUF.codec(parse(syntax(`package google.protobuf; ${IMPORTS} message M { ${fields} } enum E { A = 0; B = 1; }`)));
 const bytes = (hex: string) => Buffer.from(hex.replaceAll(" ", ""), "hex");
@@ -62,7 +62,7 @@ describe("JSON and bytes", () => {
     expect(warnings).toHaveLength(1);
   });
 
-  test("the base64 of Confluent's decimal never passes for its digits, and is not rounded", () => {
+  test("the base64 value of a Confluent decimal is never mistaken for digits or rounded", () => {
     const codec = PROTOBUF.codec(parse('import public "confluent/type/decimal.proto";'));
     const json = '{"value":"1230","scale":2}';
     expect(() => codec.encode(json)).toThrow("encodes the decimal -26588.28");
@@ -70,7 +70,7 @@ describe("JSON and bytes", () => {
     expect(() => codec.encode('{"value":"BM4=","precision":3}')).toThrow("readers round");
   });
 
-  test("proto2 has groups, extensions and zeros that are set", () => {
+  test("proto2 supports groups, extensions and explicitly set default values", () => {
     const codec = PROTOBUF.codec(parse(corpus("proto2")), "Search");
     const json = '{"result":[{"url":""}],"[old.labels]":["x"]}';
     expect(hexOf(codec.encode(json))).toBe(hexOf(bytes("0202 0b 1200 0c a206 0178")));
@@ -111,7 +111,7 @@ describe("decoding", () => {
     ["00 0c", "group 1 has an end tag without a start tag"],
     ["00 0f", "unknown wire type 7"],
     ["02 0a", "message index does not match any message"],
-  ])("refuses %s", (hex, message) => expect(() => codecOf("M m = 1;").decode(bytes(hex))).toThrow(message));
+  ])("rejects %s", (hex, message) => expect(() => codecOf("M m = 1;").decode(bytes(hex))).toThrow(message));
 
   test.each([
     ["M a = 1;", "0a02 1005", "field 2 is omitted"],
@@ -124,7 +124,7 @@ describe("decoding", () => {
     expect(reasons.join()).toContain(reason);
   });
 
-  test("a record with a byte changed is refused, or gives JSON that can be written again", () => {
+  test("a record with one byte changed is rejected, or decodes to JSON that can be encoded again", () => {
     const codec = PROTOBUF.codec(parse(corpus("shop")));
     const record = codec.encode(`{ "orderId": 5, "items": { "a": { "SKU": "x", "price": { "units": 3 } } }, "card": "",
       "history": { "1": "PAID" }, "deltas": [-1, 2], "at": "2026-01-01T00:00:00.1+01:00" }`);
@@ -151,7 +151,7 @@ describe("encoding", () => {
     ["E a = 1; M b = 2;", '{"a":1,"b":null}', '{"a":"B"}'],
     ["bytes a = 1;", '{"a":"-_8"}', '{"a":"+/8="}'],
     ["Timestamp a = 1;", '{"a":"2026-01-01T01:00:00+01:00"}', '{"a":"2026-01-01T00:00:00Z"}'],
-  ])("%s also takes %s", (fields, json, shown) => {
+  ])("%s also accepts %s", (fields, json, shown) => {
     expect(codecOf(fields).decode(codecOf(fields).encode(json))).toBe(shown);
   });
 
@@ -175,9 +175,9 @@ describe("encoding", () => {
     ["string a = 1;", '{"a":"\\ud83d"}', "unpaired surrogate"],
     ["bytes a = 1;", '{"a":"secret"}', "is not a valid bytes"],
     ["", "[]", "an array is not a google.protobuf.M"],
-  ])("%s refuses %s", (fields, json, message) => expect(() => codecOf(fields).encode(json)).toThrow(message));
+  ])("%s rejects %s", (fields, json, message) => expect(() => codecOf(fields).encode(json)).toThrow(message));
 
-  test("a required field must be there", () => {
+  test("a required field must be present", () => {
     expect(() => codecOf("required E a = 1;", proto2).encode("{}")).toThrow("the required field a is missing");
   });
 });
@@ -195,7 +195,7 @@ describe("the index path", () => {
     expect(PROTOBUF.codec(schema).decode(bytes("0200 0801"))).toBe('{"a":1}');
   });
 
-  test("is not guessed where clients count differently", () => {
+  test("is not guessed if clients disagree on whether map entries count", () => {
     const nested = "message Paid { int32 paid = 1; } message Refunded { int32 refunded = 1; bool all = 2; }";
     const codec = PROTOBUF.codec(parse(proto3(`message Event { map<bool, bool> tags = 1; ${nested} }`)));
     expect(() => codec.decode(bytes("040002 0807"))).toThrow(/Event.Paid if .* Event.Refunded if .*--map-entries/);
@@ -242,7 +242,7 @@ test("messages are nested as deep as the limit, and no deeper", () => {
   expect(() => codec.decode(Buffer.alloc(100_000, 0x13).fill(0, 0, 1))).toThrow("nested deeper than 200");
 });
 
-test("a small record does not become a huge text by a long name", () => {
+test("a long name cannot expand a small record into huge JSON", () => {
   const codec = codecOf(`repeated M m = 1; bool b = 2 [json_name = "${"n".repeat(100_000)}"];`);
   expect(() => codec.decode(bytes(`00${"0a021001".repeat(1000)}`))).toThrow("its JSON is too large");
 });
@@ -256,12 +256,12 @@ describe("the features of an edition", () => {
     ['{"delimited":{"id":0},"prefixed":{"id":0}}', "2b 0800 2c 3202 0800"],
     ['{"items":{"":{"id":1}}}', "3a06 0a00 12020801"],
     ['{"card":"","[e23.bonus]":0}', "4a00 a00600"],
-  ])("give %s its encoding", (json, hex) => {
+  ])("determine the encoding of %s", (json, hex) => {
     expect(codec.encode(json)).toEqual(bytes(`00 ${hex}`));
     expect(codec.decode(bytes(`00 ${hex}`))).toBe(json);
   });
 
-  test("decide on presence and on the numbers of an enum", () => {
+  test("determine field presence and whether an enum is closed", () => {
     expect(hexOf(codec.encode('{"implicit":0}'))).toBe("00");
     expect(() => codec.encode('{"prefixed":{}}')).toThrow("required field id");
     expect(() => codec.encode('{"state":5}')).toThrow("closed enum");

@@ -1,4 +1,4 @@
-/** Reading and printing. That the descriptors are right is judged by `buf`, in test/harness/foreign/buf.sh. */
+/** Parsing and printing. test/harness/foreign/buf.sh verifies the descriptors with `buf`. */
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/schema-format-interface.js";
@@ -13,8 +13,8 @@ const serialized = (text: string, imports?: Imports) => PROTOBUF.print(parse(tex
 const oneLine = (text: string) => text.replace(/\s+/g, " ").trim();
 
 describe("the stored form", () => {
-  // Ids belong to this text. If it changes, a schema that is registered already gets a second id.
-  test.each(CORPUS)("of %s.proto stays what it is", async (name) => {
+  // Schema ids are tied to the stored text. If it changes, an already registered schema gets a second id.
+  test.each(CORPUS)("of %s.proto does not change", async (name) => {
     await expect(stored(corpus(name))).toMatchFileSnapshot(`stored/${name}.txt`);
   });
 
@@ -93,18 +93,18 @@ describe("imports", () => {
     for (const path of builtInPaths()) expect(() => parse(builtInImport(path) ?? ""), path).not.toThrow();
   });
 
-  test("a reference comes before a built-in import of its name", () => {
+  test("a reference takes precedence over a built-in import of the same name", () => {
     const text = proto3('import "google/type/date.proto"; message M { Own own = 1; }');
     expect(stored(text, { "google/type/date.proto": proto3("message Own {}") })).toContain(".Own own");
   });
 
-  test("a type is seen through a public import only, which may be a descriptor", () => {
+  test("a transitive type is visible only through a public import, which may be a descriptor", () => {
     const through = (kind: string) => ({ "c.proto": serialized(inner), "a.proto": `import ${kind} "c.proto";` });
     expect(stored(user, through("public"))).toContain(".c.C c = 1;");
     expect(() => parse(user, through(""))).toThrow("c.C is declared in a file that is not imported");
   });
 
-  test("a missing reference, a broken one and a cycle are named", () => {
+  test("a missing reference, an invalid reference and a cycle are reported by name", () => {
     expect(() => parse(user)).toThrow(
       "M.c: the type c.C is not declared; the schema has no reference for the import a.proto",
     );
@@ -122,7 +122,7 @@ describe("imports", () => {
   });
 });
 
-describe("a schema is refused", () => {
+describe("a schema is rejected", () => {
   test.each([
     ["", "the schema is empty"],
     ['edition = "2022";', "the edition must be"],
@@ -190,7 +190,7 @@ describe("a schema is refused", () => {
   });
 });
 
-test.each(CORPUS)("%s.proto with a byte changed is refused, or has a stored form that is stable", (name) => {
+test.each(CORPUS)("%s.proto with one byte changed is rejected, or has a stable stored form", (name) => {
   const draw = drawsFrom(name.length);
   const forms = { latin1: Buffer.from(corpus(name)), base64: Buffer.from(serialized(corpus(name)), "base64") };
   for (let round = 0; round < 200; round++) {

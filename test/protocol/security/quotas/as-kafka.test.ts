@@ -1,6 +1,6 @@
 /**
- * The same questions to Apache Kafka 4.3.1's own classes and to ours: ClientQuotaControlManager judges what is set, ClientQuotasImage what is asked for, Rate and
- * TokenBucket measure. fixtures/quotas.json has what Kafka's said.
+ * Compares our results with those of Apache Kafka 4.3.1's classes: ClientQuotaControlManager for alterations,
+ * ClientQuotasImage for queries, and Rate and TokenBucket for measurement. fixtures/quotas.json has Kafka's results.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,22 +26,24 @@ interface Facts {
     components: readonly (readonly [type: string, matchType: number, match: string | null])[],
     found: readonly string[],
   ])[];
-  /** Since the event before, amount, the rate then, how long to wait, what is left in the bucket. */
+  /**
+   * Each event is [time since the previous event, amount, resulting rate, throttle time, tokens left in the bucket].
+   */
   readonly rates: readonly {
     readonly limit: number;
     readonly events: readonly (readonly [number, number, number, number, number])[];
   }[];
 }
 
-const facts = JSON.parse(readFileSync(join(__dirname, "../../../fixtures/quotas.json"), "utf8")) as Facts; // laid out as above
+const facts = JSON.parse(readFileSync(join(__dirname, "../../../fixtures/quotas.json"), "utf8")) as Facts;
 const WINDOW = { samples: 11, sampleMs: 1_000 };
 
 function named(entity: { readonly [type: string]: string | null }): NamedEntity {
   return Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }));
 }
 
-describe("what may be set", () => {
-  // Two keys alike are found where the request is read; and no quota is no number.
+describe("altering quotas", () => {
+  // Duplicate keys are detected earlier, when the request is parsed, so those cases are excluded.
   const ours = facts.alter.filter(
     ([, operations]) => operations[0]?.[0] !== operations[1]?.[0] || operations.length === 0,
   );
@@ -56,13 +58,13 @@ describe("what may be set", () => {
     else expect(read).toEqual({ ok: false, wrong: message?.replace("shouldnot", "should not") });
   });
 
-  test("a password is no quota, and is not removed as one", () => {
+  test("a password is not a quota and cannot be removed as one", () => {
     const read = readOperations({ user: "alice" }, [{ key: "SCRAM-SHA-256", value: 0, remove: true }]);
     expect(read).toEqual({ ok: true, value: [] });
   });
 });
 
-describe("what is told", () => {
+describe("describing quotas", () => {
   const all = [
     { user: "a" },
     { user: null },

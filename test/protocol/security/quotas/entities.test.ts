@@ -1,4 +1,4 @@
-/** Whatever clients do: who keeps to what he is told is no faster than his quota, and not held back for nothing. */
+/** For any workload, a client that honors its throttle times stays within its quota and is not throttled needlessly. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { plainAddress } from "../../../../src/protocol/security/quotas/normalize-ip-address.js";
@@ -15,7 +15,10 @@ const anySteps = fc.array(
   },
 );
 
-/** A request is a tenth of what a window allows at most: larger ones are forgotten before they are paid for, in Kafka as here, which lets up to half as much again through. */
+/**
+ * Each request is at most a tenth of a window's allowance. As in Kafka, larger requests leave the window before they
+ * are paid for, which lets up to 50 % more through.
+ */
 const anyShares = fc.array(
   fc.record({ share: fc.double({ min: 0, max: 0.1, noNaN: true }), idleMs: fc.integer({ min: 0, max: 3_000 }) }),
   {
@@ -24,7 +27,7 @@ const anyShares = fc.array(
   },
 );
 
-test("who waits as long as he is told gets no more than his quota and a window's worth", () => {
+test("a client that honors throttle times gets at most its quota plus one window's allowance", () => {
   fc.assert(
     fc.property(anyWindow, anyShares, fc.integer({ min: 1, max: 10_000 }), (window, steps, limit) => {
       const rate = new Rate(window);
@@ -43,7 +46,7 @@ test("who waits as long as he is told gets no more than his quota and a window's
   );
 });
 
-test("who stays below his quota never waits", () => {
+test("a client below its quota is never throttled", () => {
   fc.assert(
     fc.property(
       anyWindow,
@@ -62,7 +65,7 @@ test("who stays below his quota never waits", () => {
   );
 });
 
-test("a bucket gives what its rate says, and once that is paid there is something in it again", () => {
+test("a token bucket enforces its rate, and is no longer overdrawn after the throttle time", () => {
   fc.assert(
     fc.property(anyWindow, anySteps, fc.integer({ min: 1, max: 100 }), (window, steps, limit) => {
       const bucket = new TokenBucket(window);
@@ -83,7 +86,7 @@ test("a bucket gives what its rate says, and once that is paid there is somethin
   );
 });
 
-test("no two entities share a key, and the one that is found is for that client", () => {
+test("entity keys are unique, and the matched entity applies to the client", () => {
   const anyName = fc.oneof(fc.string(), fc.constantFrom("", "0", "null", "[", '","', "__proto__"));
   const anyPart = fc.oneof(fc.constant(undefined), fc.constant(null), anyName);
   const anyEntity = fc.record({ user: anyPart, client: anyPart }).map(({ user, client }): QuotaEntity => ({
@@ -117,7 +120,7 @@ test("no two entities share a key, and the one that is found is for that client"
   );
 });
 
-test("a user with another name from before comes under that one's quotas, as far as there are none for the name of today", () => {
+test("quotas for a user's former name apply unless the current name has its own", () => {
   const quota = (user: string | null, limit: number) => [entityKey({ user }), limit] as const;
   const limitOf = (...quotas: readonly (readonly [string, number])[]) =>
     matchQuota(new Map(quotas), "now", "c", "before")?.limit;
@@ -139,4 +142,4 @@ test.each([
   ["::1]/", null],
   ["1::2::3", null],
   ["", null],
-])("an address has one name: %s", (text, plain) => expect(plainAddress(text)).toBe(plain));
+])("an address has one canonical form: %s", (text, plain) => expect(plainAddress(text)).toBe(plain));

@@ -1,4 +1,4 @@
-/** What each mechanism's server side makes of a client's messages, right and wrong ones. */
+/** How the server side of each SASL mechanism handles valid and invalid client messages. */
 import { describe, expect, test } from "vitest";
 import { decoyCredential } from "../../../../src/protocol/security/sasl/credential-lookup.js";
 import { BearerExchange } from "../../../../src/protocol/security/sasl/bearer-exchange.js";
@@ -7,7 +7,7 @@ import { ScramExchange } from "../../../../src/protocol/security/sasl/scram-exch
 import type { Step } from "../../../../src/protocol/security/sasl/server-mechanism-interface.js";
 import { clientProof, credentialOf, saltPassword } from "../../../../src/protocol/security/scram.js";
 
-/** As people read it. */
+/** Formats a step as readable text. */
 function told(step: Step): string {
   switch (step.do) {
     case "challenge":
@@ -39,10 +39,10 @@ describe("PLAIN", () => {
     [`\0${"x".repeat(1_025)}\0secret`, "refuse null: user name too long"],
   ])("%j", (message, step) => expect(take(message)).toBe(step));
 
-  test("bytes that are no text are refused", () =>
+  test("bytes that are not valid text are rejected", () =>
     expect(take(Buffer.from([0, 0x61, 0, 0xff]))).toBe("refuse null: the message is not valid UTF-8"));
 
-  test("who knows a password acts for himself alone", () => {
+  test("an authenticated user cannot act as another user", () => {
     const exchange = new PlainExchange();
     exchange.take(Buffer.from("bob\0alice\0secret"));
     expect(told(exchange.onVerified({ ok: true, user: "alice", untilMs: null }))).toBe(
@@ -50,7 +50,7 @@ describe("PLAIN", () => {
     );
   });
 
-  test("a wrong password and a user that does not exist sound alike", () => {
+  test("a wrong password and an unknown user get the same error", () => {
     const exchange = new PlainExchange();
     exchange.take(Buffer.from("\0alice\0secret"));
     expect(exchange.onVerified({ ok: false, reason: "wrong" })).toMatchObject({
@@ -76,7 +76,7 @@ describe("SCRAM", () => {
   const ANSWER = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
   const FINAL = "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
 
-  /** A whole exchange with a client that has the right password, but for what is changed in its last message. */
+  /** Runs a full exchange with the correct password, applying `change` to the client's final message. */
   function exchanged(first: string, change: (final: string) => string = (final) => final, exchange = begin()): Step {
     const step = exchange.take(Buffer.from(first));
     if (step.do !== "challenge") return step;
@@ -118,7 +118,7 @@ describe("SCRAM", () => {
     ["", "refuse null: malformed client-first message"],
   ])("%s: %s", (first, step) => expect(told(exchanged(first))).toContain(step));
 
-  test("the whole nonce has to come back, with the binding that was asked for", () => {
+  test("the client must echo the full nonce and the requested channel binding", () => {
     const refused = (change: (final: string) => string) => told(exchanged(FIRST, change));
     expect(refused((final) => `${final}x`)).toBe("refuse user: nonce mismatch");
     expect(refused(() => "c=biws,r=rOprNGfwEbeRWgbNEkqO")).toBe("refuse user: nonce mismatch");
@@ -126,14 +126,14 @@ describe("SCRAM", () => {
     expect(refused((final) => final.replace("biws", "eSws"))).toBe("refuse user: malformed client-final message");
   });
 
-  test("librdkafka before 2.6.1 says its own part of the nonce twice", () => {
+  test("librdkafka before 2.6.1 sends its own part of the nonce twice", () => {
     const nonce = "r=rOprNGfwEbeRWgbNEkqO";
     expect(told(exchanged(FIRST, (final) => final.replace(nonce, `${nonce}${nonce.slice(2)}`)))).toContain(
       "accept user",
     );
   });
 
-  test("a user that does not exist is led to the same end, with the same salt each time", () => {
+  test("an unknown user gets a stable salt and fails like a wrong password", () => {
     const challenge = (user: string) => told(begin([]).take(Buffer.from(`n,,n=${user},r=abc`)));
     expect(challenge("nobody")).toMatch(/^challenge r=abc[^,]+,s=[\w+/=]{30,},i=4096$/);
     expect(challenge("nobody")).toBe(challenge("nobody"));
@@ -156,7 +156,7 @@ describe("OAUTHBEARER", () => {
     ["p=x,,\x01auth=Bearer a.b.c\x01\x01", "refuse null: not an OAUTHBEARER message"],
   ])("%j", (message, step) => expect(take(message)).toBe(step));
 
-  test("a client hears that its token is refused, and confirms it", () => {
+  test("a client is notified that its token is rejected, and acknowledges the error", () => {
     const exchange = new BearerExchange();
     exchange.take(Buffer.from("n,,\x01auth=Bearer a.b.c\x01\x01"));
     expect(told(exchange.onVerified({ ok: false, reason: "expired" }))).toBe('challenge {"status":"invalid_token"}');
@@ -167,7 +167,7 @@ describe("OAUTHBEARER", () => {
     });
   });
 
-  test("it acts for the token's subject alone", () => {
+  test("a client can act only as the token's subject", () => {
     const judged = (id: string) => {
       const exchange = new BearerExchange();
       exchange.take(Buffer.from(`n,a=${id},\x01auth=Bearer a.b.c\x01\x01`));

@@ -1,4 +1,4 @@
-/** Which tokens are taken for what they say: those that Kafka's brokers take. */
+/** Claim validation must accept the same tokens as Kafka's brokers. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -10,7 +10,7 @@ interface Line {
   readonly rules: string;
   /** `@60`: sixty seconds from now. */
   readonly claims: object;
-  /** Whom `BrokerJwtValidator` of Kafka 4.3.1 takes the client for; null: it refuses the token. */
+  /** The user that Kafka 4.3.1's `BrokerJwtValidator` derives from the token, or null if it rejects the token. */
   readonly user: string | null;
 }
 
@@ -18,9 +18,12 @@ const NOW = 1_800_000_000;
 const LINES = readFileSync(join(__dirname, "../../../fixtures/token-claims.ndjson"), "utf8")
   .trim()
   .split("\n")
-  .map((line) => JSON.parse(line) as Line); // laid out as above
+  .map((line) => JSON.parse(line) as Line);
 
-/** Kafka refuses an empty text as scope, which nothing depends on; whoever has logged in with one goes on doing so. */
+/**
+ * Kafka rejects an empty scope string. We accept it, because nothing depends on the scope and existing clients must
+ * still be able to authenticate.
+ */
 const isWithoutScope = ({ claims }: Line) =>
   "scope" in claims && String(claims.scope).trim() === "" && !Array.isArray(claims.scope);
 

@@ -1,4 +1,4 @@
-/** Which signed tokens are taken: every algorithm with its own key, and none that anybody could have made. */
+/** Signature verification: each algorithm is accepted with its own key, and forgeable tokens are rejected. */
 import * as crypto from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { readKeySet, type TokenKey } from "../../../../src/protocol/security/sasl/jwks.js";
@@ -38,7 +38,7 @@ function judge(
 }
 
 describe.each(SIGNERS)("$algorithm", (one) => {
-  test("a token is taken, and not one that was changed on its way", () => {
+  test("a valid token is accepted, and a tampered token is rejected", () => {
     const token = signedToken(one, CLAIMS);
     expect(judge(token)).toBe("alice");
     const [head, , signature] = token.split(".");
@@ -48,11 +48,11 @@ describe.each(SIGNERS)("$algorithm", (one) => {
   });
 });
 
-test("a token that anybody can make is refused, whatever its header says", () => {
+test("a forgeable token is rejected, whatever its header says", () => {
   const part = (value: object) => Buffer.from(JSON.stringify(value)).toString("base64url");
   const body = part(CLAIMS);
   expect(judge(`${part({ alg: "none" })}.${body}.`)).toMatch(/the token's algorithm is not supported \(none\)/);
-  // signed with what everybody knows: the public key
+  // uses the public key as the HMAC secret
   const secret = rsa.publicKey.export({ type: "spki", format: "pem" });
   const text = `${part({ alg: "HS256", kid: "rsa" })}.${body}`;
   const mac = crypto.createHmac("sha256", secret).update(text).digest("base64url");
@@ -64,7 +64,7 @@ test("a token that anybody can make is refused, whatever its header says", () =>
     expect(judge(wrong)).toMatch(/not a signed JWT|cannot be read/);
 });
 
-test("a key signs with its own algorithm alone, and under its own name", () => {
+test("a key verifies only tokens with its own algorithm and key id", () => {
   const rs256 = signedToken(signer("RS256"), CLAIMS);
   const missing = "the token's signing key was not found at sasl.oauthbearer.jwks.endpoint.url";
   expect(judge(rs256, { keys: keySet({ ...publicJwk(signer("RS256")), alg: "PS256" }) })).toBe(missing);
@@ -111,7 +111,7 @@ test.each<[string, object, Partial<ClaimRules>, string]>([
   ["scopes that are none", { ...CLAIMS, scope: ["a", 7] }, {}, "the token's scope cannot be read"],
 ])("%s", (_, claims, rules, said) => expect(judge(signedToken(signer("ES256"), claims), { rules })).toBe(said));
 
-test("a set of keys: what is no public key for signatures is passed over", () => {
+test("JWKS entries that are not public signing keys are skipped", () => {
   const good = publicJwk(signer("ES256"));
   const secret = { kty: "oct", k: "AAAA", kid: "x" };
   expect(keySet(secret, { ...good, use: "enc" }, { kty: "RSA" }, good).map((one) => one.id)).toEqual(["p256"]);

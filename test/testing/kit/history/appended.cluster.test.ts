@@ -1,4 +1,4 @@
-/** `verify()` and records that no Produce request has carried. */
+/** How `verify()` treats records that were not written by a Produce request. */
 import { expect, test } from "vitest";
 import { openQueue } from "../../../../src/queue.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";

@@ -1,4 +1,7 @@
-/** What `history()` shows of real clients, and what `verify()` lets pass because the guarantees allow it. */
+/**
+ * What `history()` records for real clients, and the anomalies that `verify()` accepts because the guarantees allow
+ * them.
+ */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { type HistoryEntry, startTestCluster, type TestCluster } from "../../../../src/testing.js";
 import { consumerOf, kafkaJs, producerOf, until } from "./clients.js";
@@ -15,13 +18,13 @@ afterAll(() => kafka.close());
 
 const order = (value: string) => ({ topic: "orders", messages: [{ value }] });
 
-/** The entries of one kind in a history that violates nothing, without `invoke`. */
+/** Verifies the history and returns its entries of one kind, without the `invoke` entries. */
 async function verified(f: string): Promise<HistoryEntry[]> {
   await kafka.verify();
   return (await kafka.history()).filter((entry) => entry.f === f && entry.type !== "invoke");
 }
 
-test("a history has the lines of the simulator, and ends with the logs", async () => {
+test("a history uses the simulator's format and ends with the logs", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"));
   await producer.send(order("one"));
   await producer.disconnect();
@@ -38,7 +41,7 @@ test("a history has the lines of the simulator, and ends with the logs", async (
   expect((await kafka.verify()).entries).toBe(history.length);
 });
 
-test("a retry after a lost acknowledgement doubles a record, which is allowed, and both writes are shown", async () => {
+test("a retry after a lost acknowledgement may duplicate a record, and both writes are shown", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"));
   kafka.fail(LOST_ACK);
   await producer.send(order("one"));
@@ -93,7 +96,7 @@ test("a record with acks=1 may be lost with its leader", async () => {
   expect(await verified("write")).toMatchObject([{ type: "ok" }, { type: "ok", acks: 1, offset: 1 }]);
 });
 
-test("retention and compaction lose nothing that was promised", async () => {
+test("retention and compaction do not count as data loss", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"));
   await producer.send(order("old"));
   for (const value of ["1", null, "3"]) {
@@ -111,7 +114,7 @@ test("retention and compaction lose nothing that was promised", async () => {
   expect(await verified("poll")).toMatchObject([{ partition: "table-0", offsets: [1, 3, 4, 5] }]);
 });
 
-test("records and offsets from before a restore belong to nobody, and a consumer may seek", async () => {
+test("records and offsets from before a restore cause no violation, and a consumer may seek", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"));
   for (const value of ["one", "two"]) await producer.send(order(value));
   const earlier = await consumerOf(kafkaJs(kafka, "earlier"), { groupId: "billing" }, ["orders"]);
@@ -129,7 +132,7 @@ test("records and offsets from before a restore belong to nobody, and a consumer
   expect(new Set((await verified("write")).map(({ client }) => client))).toEqual(new Set(["(before the history)"]));
 });
 
-test("a topic that is created again is another one", async () => {
+test("a recreated topic is treated as a new topic", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"), { idempotent: true });
   const admin = kafkaJs(kafka, "admin").admin();
   await producer.send(order("one"));

@@ -1,4 +1,4 @@
-/** Real clients for the tests of histories, and the evidence that they leave. */
+/** Real clients for the history tests, and access to the evidence that they produce. */
 import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { vi } from "vitest";
 import type { TestCluster } from "../../../../src/testing.js";
@@ -34,7 +34,7 @@ export async function consumerOf(kafka: Kafka, config: ConsumerConfig, topics: s
 
 export const until = (isDone: () => boolean | Promise<boolean>) => pollUntil(10_000, isDone.toString(), isDone, 5);
 
-/** What `history()` is made of. */
+/** Returns the raw evidence from which `history()` is built. */
 export async function evidenceOf(kafka: TestCluster): Promise<Evidence> {
   const spy = vi.spyOn(HistoryCollector.prototype, "evidence");
   await kafka.history();

@@ -1,4 +1,4 @@
-/** What the clients of npm do not send, as frames made by hand: fetch sessions, topic ids, and many records. */
+/** Handcrafted frames for cases that the npm clients do not produce: fetch sessions, topic ids and many records. */
 import { expect, test } from "vitest";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/supported-apis.js";
@@ -58,7 +58,7 @@ function produce(count: number, baseOffset: number | null, acks = -1): Exchange 
   return exchange("Produce", request, baseOffset === null ? null : { responses: [{ topicId, partitionResponses }] });
 }
 
-/** @param from null: as before in the session */
+/** @param from the fetch offset, or null to keep the session's previous offset */
 function fetch(sessionEpoch: number, from: number | null, batches: readonly Uint8Array[] | null): Exchange {
   const topics = from === null ? [] : [{ topicId, partitions: [{ partition: 0, fetchOffset: BigInt(from) }] }];
   const partitions = [{ partitionIndex: 0, highWatermark: -1n, records: Buffer.concat(batches ?? []) }];
@@ -96,7 +96,7 @@ test("equal batches are in the log at most as often as they were sent", () => {
   expect(violationsOf(evidence([produce(1, null), produce(1, 2)], LOG, 3))).toHaveProperty("duplicate");
 });
 
-test("what was acknowledged after the logs were read need not be in them", () => {
+test("records acknowledged after the logs were read need not be in them", () => {
   const early = evidence([produce(1, 0)], LOG.slice(0, 1), 1);
   expect(violationsOf({ ...early, exchanges: [...early.exchanges, produce(1, 1)] })).toEqual({});
 });
@@ -115,7 +115,7 @@ test("requests that cannot be decoded are left out", () => {
   expect(historyOf(evidence(broken, [], 0)).map(({ f }) => f)).toEqual(["final-log", "over"]);
 });
 
-test("100,000 equal records, half of them without an acknowledgement, are told apart", () => {
+test("100,000 identical records, half of them unacknowledged, are distinguished", () => {
   const offsets = Array.from({ length: 5_000 }, (_, i) => 20 * i);
   const log = offsets.map((offset) => batch(20, offset));
   const exchanges = [...offsets.map((offset, i) => produce(20, i % 2 === 0 ? offset : null)), fetch(0, 0, log)];

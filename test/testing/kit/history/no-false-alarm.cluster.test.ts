@@ -19,13 +19,13 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
       await until(async () => (await kafka.records("plain")).length > 0);
       for (let i = 0; i < FAULTS; i++) {
         await disturb(faults);
-        if (i % 3 === 1) await kafka.verify(); // while requests are under way
+        if (i % 3 === 1) await kafka.verify(); // verify while requests are in flight
         if (i % 10 === 1) await kafka.restore(await kafka.snapshot());
       }
     } finally {
       clients.isOver = true;
       await kafka.heal();
-      await Promise.race([worked, sleep(3_000)]); // a client may wait for ever
+      await Promise.race([worked, sleep(3_000)]); // a client may hang forever
     }
     await kafka.verify();
     const history = await kafka.history();

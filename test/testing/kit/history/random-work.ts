@@ -1,4 +1,7 @@
-/** Real clients do random work, and ignore every error, while the cluster suffers random faults. The seed decides what is tried; real time decides the rest. */
+/**
+ * Real clients run a random workload and ignore all errors while random faults hit the cluster. The seed determines the
+ * operations, but their timing is real.
+ */
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Producer, stringSerializers } from "@platformatic/kafka";
@@ -37,7 +40,8 @@ const ERRORS = {
   TxnOffsetCommit: ["NOT_COORDINATOR"],
 };
 
-// KafkaJS 2.2.4 spins for ever, without yielding, if a consumer stops while it replaces its fetchers: the new ones get no records at once, again and again.
+// KafkaJS 2.2.4 spins forever without yielding if a consumer stops while replacing its fetchers, because each new
+// fetcher immediately returns no records.
 const { prototype: runner } = createRequire(__filename)("kafkajs/src/consumer/runner") as {
   prototype: { running: boolean; fetch: (nodeId: string) => Promise<unknown> };
 };
@@ -53,7 +57,10 @@ export class Run {
   constructor(
     readonly kafka: TestCluster,
     seed: number,
-    /** The client of Platformatic throws out of its callbacks where a leader is missing, so it runs only where all brokers stay. */
+    /**
+     * Platformatic's client throws from its callbacks when a partition has no leader, so it runs only if no broker
+     * fails.
+     */
     readonly kind: "brokers fail" | "brokers stay",
   ) {
     this.#random = SeededRandom.from(String(seed));
@@ -63,7 +70,7 @@ export class Run {
     return choices[(this.#random.bytes(1)[0] ?? 0) % choices.length] as T;
   }
 
-  /** Few different ones, so that batches are often equal. */
+  /** Uses few distinct records, so that batches are often identical. */
   records() {
     return Array.from({ length: this.pick(1, 1, 2, 5) }, () => ({
       key: this.pick("a", "b", "c"),
@@ -175,7 +182,7 @@ async function administer(run: Run, kafka: Kafka): Promise<void> {
   await admin.disconnect();
 }
 
-/** One fault. Faults of requests end by themselves, those of brokers before it resolves. */
+/** Injects one fault. Request faults expire by themselves, and broker faults end before this resolves. */
 export async function disturb(run: Run): Promise<void> {
   const { kafka } = run;
   const broker = kafka.broker(run.pick(1, 2, 3));
@@ -217,7 +224,7 @@ export async function disturb(run: Run): Promise<void> {
   await pause();
 }
 
-/** Faults that never struck are no failure here. */
+/** Closes the cluster, ignoring faults that never triggered. */
 export async function close(kafka: TestCluster): Promise<void> {
   await kafka.close().catch((error: unknown) => {
     if (!String(error).includes("never triggered")) throw error;

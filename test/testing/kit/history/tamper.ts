@@ -1,4 +1,4 @@
-/** Changes evidence into what a broken cluster would have left. */
+/** Alters evidence so that it looks like that of a faulty cluster. */
 import { messagesOf, type ApiName } from "../../../../src/protocol/wire/supported-apis.js";
 import { decodeRequestHeader, decodeResponse, encodeResponseFrame } from "../../../../src/protocol/wire/frame.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";

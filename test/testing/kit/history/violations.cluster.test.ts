@@ -1,4 +1,7 @@
-/** Real clients work on a correct cluster. Then their evidence is changed into that of a broken one, and `verify` has to say so. */
+/**
+ * Real clients run against a correct cluster. Their evidence is then altered to resemble a faulty cluster's, and
+ * `verify` must report the violation.
+ */
 import { Admin, Consumer } from "@platformatic/kafka";
 import { beforeAll, expect, test } from "vitest";
 import { ERROR_CODES } from "../../../../src/protocol/wire/errors.js";
@@ -150,7 +153,7 @@ const BROKEN: { readonly [rule: string]: () => Evidence } = {
       aborted: aborted.flatMap((one) => [one, { ...one, firstOffset: 2 }]),
     })),
   "fenced-producer": () => {
-    // The successor has its epoch before the first transaction begins.
+    // The successor obtains its epoch before the first transaction begins.
     const inits = good.exchanges.filter(({ request }) => request[1] === 22);
     const early = { sentMs: inits[1]?.endedMs ?? 0, endedMs: inits[1]?.endedMs ?? 0 };
     return { ...good, exchanges: good.exchanges.map((one) => (inits.indexOf(one) > 1 ? { ...one, ...early } : one)) };
@@ -183,7 +186,7 @@ const BROKEN: { readonly [rule: string]: () => Evidence } = {
   "metadata-back": () => described(([topic]) => topic?.partitions.forEach((one) => (one.leaderEpoch = -1))),
 };
 
-test("what the clients really saw violates nothing, and each rule that is applied has a case below", () => {
+test("the unaltered evidence has no violation, and each applied rule has a case below", () => {
   const { rules } = verifyHistory(good);
   expect(rules.toSorted()).toEqual(Object.keys(BROKEN).sort());
   expect([...rules, ...Object.keys(LEFT_OUT)].sort()).toEqual(RULES.map(({ name }) => name).sort());
@@ -193,7 +196,7 @@ test.each(Object.entries(BROKEN))("a violation of %s is reported", (rule, broken
   expect(Object.keys(violationsOf(broken()))).toContain(rule);
 });
 
-test("the error names the rule, what it says, the partition, the offset and the client", () => {
+test("the error names the rule, its description, the partition, the offset and the client", () => {
   expect(() => verifyHistory(unread(0, 1))).toThrow(
     expect.objectContaining({
       name: "HistoryViolation",
@@ -210,7 +213,7 @@ test("a flipped bit in a response is reported", () => {
   expect(violationsOf(flipped)["bad-bytes"]).toMatch(/first: the batch at offset 0 has an invalid checksum/);
 });
 
-test("an error that a fault made up is not the broker's word", () => {
+test("an injected error is not attributed to the broker", () => {
   const refused = produced("unread", 3n, { errorCode: ERROR_CODES.NOT_ENOUGH_REPLICAS });
   const exchanges = refused.exchanges.map((one) => ({ ...one, isInjected: one.request[1] === 0 }));
   expect(violationsOf({ ...refused, exchanges })).toEqual({});

@@ -27,7 +27,7 @@ function valueOf(name: string, { kind }: AnyField, version: number, i: number): 
   return /^(index|partition|partitionIndex|partitionId)$/.test(name) ? i : { acks: -1, resourceType: 2 }[name];
 }
 
-/** Where the code stands: the names and numbers of the entries around it. */
+/** Locates each occurrence of the error code by the names and numbers of its enclosing entries. */
 function placesOf(value: unknown, code: number, around: readonly string[] = []): string[] {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return [];
   const own = Object.entries(value).flatMap(([name, field]) => {
@@ -56,8 +56,8 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
     for (const version of versionsOf(request.versions))
       for (const error of possibleErrors(api, version))
         for (const handled of [false, true]) {
-          if (api === "DescribeLogDirs" && version < 3) continue; // refused
-          if (api === "ApiVersions" && error === "UNSUPPORTED_VERSION" && version > 0) continue; // below
+          if (api === "DescribeLogDirs" && version < 3) continue; // these versions cannot carry the error
+          if (api === "ApiVersions" && error === "UNSUPPORTED_VERSION" && version > 0) continue; // tested below
           const { forwarded, places } = strike(version, { error, handled }, errorCode(error));
           expect(places, `${error} in version ${version}`).not.toEqual([]);
           const isRead = /^(Fetch|ShareFetch|ShareAcknowledge|Metadata|OffsetFetch|DescribeTopicPartitions)$/.test(api);
@@ -69,7 +69,7 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
     request.versions.some((version) => canFilter(api, version, one)),
   );
   if (kind === undefined) return;
-  test("gives the error to the matching topic and partition alone", () => {
+  test("applies the error only to the matching topic and partition", () => {
     for (const version of versionsOf(request.versions)) {
       if (!canFilter(api, version, "topic")) continue;
       const error =
@@ -84,7 +84,7 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
   });
 });
 
-test("the table has what the handlers of transactions answer", () => {
+test("the error table includes every error that the transaction handlers return", () => {
   for (const [name, errors] of Object.entries(ALLOWED_ERRORS)) {
     const api = APIS.find((one) => one.name.toLowerCase() === name.toLowerCase()) ?? expect.fail();
     for (const version of versionsOf(api.request.versions))
@@ -93,14 +93,14 @@ test("the table has what the handlers of transactions answer", () => {
   }
 });
 
-test("UNSUPPORTED_VERSION of ApiVersions comes in version 0, with the versions that are supported", () => {
+test("ApiVersions returns UNSUPPORTED_VERSION in version 0, with the supported versions", () => {
   const { wire, line } = rig();
   wire.fail({ api: "ApiVersions", error: "UNSUPPORTED_VERSION" });
   line.send("ApiVersions", 3);
   expect([line.atClient.readInt16BE(8), line.atClient.readInt32BE(10)]).toEqual([35, 1]);
 });
 
-test.each([9, 13])("Produce %i: two faults take a partition each, and the broker writes the third", (version) => {
+test.each([9, 13])("Produce %i: two faults each fail one partition, and the broker writes the third", (version) => {
   const { wire, line } = rig();
   wire.fail({ api: "Produce", topic: "orders", partition: 0, error: "NOT_LEADER_OR_FOLLOWER" });
   wire.fail({ api: "Produce", topic: "orders", partition: 2, error: "MESSAGE_TOO_LARGE" });
@@ -142,7 +142,7 @@ test("a group is not a transactional id of the same name", () => {
   expect(line.send("FindCoordinator", 0, { key: "a" }).response()?.errorCode).toBe(15);
 });
 
-test("an error of a group stands at the group in OffsetFetch, where clients look for it", () => {
+test("OffsetFetch reports a group error at the group level, where clients expect it", () => {
   const { wire, line } = rig();
   wire.fail({ api: "OffsetFetch", group: "g", error: "NOT_COORDINATOR" });
   const old = line.send("OffsetFetch", 7, { groupId: "g", topics: null });
@@ -152,7 +152,7 @@ test("an error of a group stands at the group in OffsetFetch, where clients look
   expect([old.response()?.errorCode, batched.response()?.groups[0]?.errorCode]).toEqual([16, 16]);
 });
 
-test("Metadata for all topics keeps its brokers, and a partition without a leader its replicas", () => {
+test("Metadata for all topics keeps its brokers, and a leaderless partition keeps its replicas", () => {
   const { wire, line } = rig();
   wire.fail({ api: "Metadata", topic: "orders", partition: 0, error: "LEADER_NOT_AVAILABLE" });
   const sent = line.send("Metadata", 12, { topics: null });
@@ -181,7 +181,7 @@ describe.each([11, 16])("Fetch %i", (version) => {
   });
   const FAULT = { api: "Fetch", topic: "orders", partition: 1, error: "NOT_LEADER_OR_FOLLOWER" };
 
-  test("strikes a partition that only the session names, and the broker's session goes on", () => {
+  test("fails a partition that is listed only in the session, and the broker's session continues", () => {
     const { wire, line } = rig();
     line.send("Fetch", version, full).answer({ sessionId: 77 });
     wire.fail(FAULT);
@@ -202,7 +202,7 @@ describe.each([11, 16])("Fetch %i", (version) => {
     });
   });
 
-  test("does not strike a partition that has left the session", () => {
+  test("does not fail a partition that has left the session", () => {
     const { wire, line } = rig();
     line.send("Fetch", version, full).answer({ sessionId: 77 });
     const forgottenTopicsData = [{ ...named, partitions: [1] }];
@@ -212,7 +212,7 @@ describe.each([11, 16])("Fetch %i", (version) => {
     expect(fault.struck).toBe(0);
   });
 
-  test("that was waiting when the fault was added brings no records past it", () => {
+  test("that was pending when the fault was added returns the error and no records", () => {
     const { wire, line } = rig();
     const sent = line.send("Fetch", version, full);
     wire.fail(FAULT);

@@ -11,7 +11,7 @@ describe("isAlive", () => {
     return { ...made, isAlive: () => made.wire.isAlive("g", "m", 1_000) };
   }
 
-  test("holds for a session after the member was heard", () => {
+  test("is true for one session timeout after the member's last request", () => {
     const { wire, line, clock, isAlive } = member();
     expect([isAlive(), wire.isAlive("g", "other", 1_000)]).toEqual([true, false]);
     clock.pass(1_001);
@@ -22,7 +22,7 @@ describe("isAlive", () => {
     expect(isAlive()).toBe(false);
   });
 
-  test("holds while its JoinGroup waits", () => {
+  test("is true while the member's JoinGroup is pending", () => {
     const { line, clock, isAlive } = member();
     line.send("JoinGroup", 3, MEMBER);
     clock.pass(5_000);
@@ -31,7 +31,7 @@ describe("isAlive", () => {
     expect(isAlive()).toBe(false);
   });
 
-  test("ends when the client closes its connection, but not when the broker does", () => {
+  test("becomes false when the client closes its connection, but not when the broker does", () => {
     const [left, killed] = [member(), member()];
     left.line.socket.finished();
     killed.line.link.destroy();
@@ -57,7 +57,7 @@ describe("isAlive", () => {
 });
 
 describe("an endless rebalance", () => {
-  test("asks a classic member to rejoin, and holds its JoinGroup and what follows until it ends", () => {
+  test("makes a classic member rejoin, and holds its JoinGroup and later requests until it ends", () => {
     const { wire, line, clock } = rig();
     wire.fail({ group: "g", rebalance: "endless", for: "1m" });
     const beat = line.send("Heartbeat", 4, MEMBER);
@@ -70,7 +70,7 @@ describe("an endless rebalance", () => {
     expect(line.atBroker).toEqual(Buffer.concat([beat, ...sent].map(({ frame }) => frame)));
   });
 
-  test("does not let a client join that has gone meanwhile", () => {
+  test("does not let a client join that has disconnected in the meantime", () => {
     const { wire, line } = rig();
     wire.fail({ rebalance: "endless" });
     line.send("JoinGroup", 5, MEMBER);
@@ -79,7 +79,7 @@ describe("an endless rebalance", () => {
     expect([line.atBroker.length, line.isClosed]).toEqual([0, true]);
   });
 
-  test("takes the assignment from a member of the consumer protocol, and gives it back", () => {
+  test("revokes the assignment of a consumer protocol member, and later restores it", () => {
     const { wire, line } = rig();
     const assignment = { topicPartitions: [{ topicId: IDS.orders, partitions: [0] }] };
     const beat = (given: typeof assignment | null) => {

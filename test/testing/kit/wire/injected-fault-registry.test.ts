@@ -34,7 +34,7 @@ test.each<[unknown, string]>([
   [{ drop: true, broker: 4 }, "from 1 to 3, not 4"],
   [{ delay: "soon" }, "is not a duration"],
   [{ drop: true, for: 0 }, "longer than 0"],
-])("%j is refused: %s", (fault, message) => {
+])("%j is rejected: %s", (fault, message) => {
   const { wire } = rig();
   expect(() => wire.fail(fault as Fault)).toThrow(message);
   expect(wire.clearFaults()).toEqual([]);
@@ -47,7 +47,7 @@ test.each<[Fault, Fault, string]>([
   [{ clientId: "shop" }, { clientId: "shap" }, "none for clientId shap (only for shop)"],
   [{ topic: "orders" }, { topic: "ordres" }, "none for topic ordres (only for orders)"],
   [{ partition: 1 }, { partition: 2 }, "none for partition 2 (only for 0, 1)"],
-])("%j strikes; %j does not, and says why", (right, wrong, hint) => {
+])("%j triggers; %j does not, and reports why", (right, wrong, hint) => {
   const { wire, connect } = rig();
   const faults = [wrong, right].map((filter) => wire.fail({ api: "Produce", close: true, ...filter }));
   connect(2, "shop").send("Produce", 9, produce([0, 1]));
@@ -56,7 +56,7 @@ test.each<[Fault, Fault, string]>([
   expect(wire.clearFaults()).toEqual([]);
 });
 
-test("a fault that was cleared before it struck names itself", () => {
+test("a fault that was cleared before it triggered is reported", () => {
   const { wire } = rig();
   wire.fail({ api: "Produce", topic: "ordres", error: "MESSAGE_TOO_LARGE" }).clear();
   expect(wire.clearFaults()).toEqual([
@@ -64,7 +64,7 @@ test("a fault that was cleared before it struck names itself", () => {
   ]);
 });
 
-test("without a version, an error strikes the versions that have it", () => {
+test("without a version filter, an error affects the versions that support it", () => {
   const { wire, line } = rig();
   const fault = wire.fail({ api: "Produce", error: "UNKNOWN_TOPIC_ID" });
   line.send("Produce", 12, produce()).answer();
@@ -73,17 +73,17 @@ test("without a version, an error strikes the versions that have it", () => {
   expect(fault.struck).toBe(1);
 });
 
-describe("how long", () => {
+describe("fault duration", () => {
   const BEAT = { api: "Heartbeat", error: "NOT_COORDINATOR" };
 
-  test("faults for the same requests take turns, each `times` often", () => {
+  test("faults for the same requests apply in sequence, each for its own number of times", () => {
     const { wire, line } = rig();
     wire.fail({ ...BEAT, times: 2 });
     wire.fail({ ...BEAT, error: "UNKNOWN_MEMBER_ID", times: 1 });
     expect([1, 2, 3, 4].map(() => line.send("Heartbeat", 4).response()?.errorCode)).toEqual([16, 16, 25, undefined]);
   });
 
-  test("`for` counts from the first strike", () => {
+  test("a fault's duration counts from when it first triggers", () => {
     const { wire, line, clock } = rig();
     wire.fail({ ...BEAT, for: "1s" });
     const after = (ms: number) => (clock.pass(ms), line.send("Heartbeat", 4).response()?.errorCode);

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { framed, produce, rig } from "./rig.js";
 
-describe("without a fault that strikes", () => {
-  test("the broker gets the client's bytes, whatever they are and however they are cut", () => {
+describe("without a matching fault", () => {
+  test("the broker receives the client's bytes unchanged, however they are chunked", () => {
     const request = rig().line.prepare("Produce", 9, produce()).frame;
     const piece = fc.oneof(fc.constant(request), fc.uint8Array({ minLength: 1 }).map(framed), fc.uint8Array());
     fc.assert(
@@ -21,14 +21,14 @@ describe("without a fault that strikes", () => {
     ["a length that is too large", Buffer.from("7fffffff00", "hex")],
     ["an unknown API", framed(Buffer.from("7000000000000001ffff", "hex"))],
     ["a malformed body", framed(Buffer.from("000c000000000001ffff7f", "hex"))],
-  ])("%s is left to the broker, also under a fault for all requests", (_, bytes) => {
+  ])("%s is passed to the broker, even under a fault for all requests", (_, bytes) => {
     const { wire, line } = rig();
     wire.fail({ close: true });
     for (const byte of bytes) line.push(Uint8Array.of(byte));
     expect([line.atBroker, line.isClosed]).toEqual([bytes, false]);
   });
 
-  test("a request that the broker has begun to read is not struck", () => {
+  test("a fault does not affect a request that the broker has begun to read", () => {
     const { wire, line } = rig();
     const { frame } = line.prepare("Produce", 9, produce());
     line.push(frame.subarray(0, 9));
@@ -37,7 +37,7 @@ describe("without a fault that strikes", () => {
     expect([line.atBroker, line.isClosed]).toEqual([frame, false]);
   });
 
-  test("a SASL token that looks like a request is neither struck nor recorded", () => {
+  test("a SASL token that looks like a request is neither faulted nor recorded", () => {
     const { wire, line } = rig();
     wire.fail({ api: "Heartbeat", error: "NOT_COORDINATOR" });
     line.send("SaslHandshake", 0, { mechanism: "SCRAM-SHA-256" }).answer();
@@ -51,7 +51,7 @@ describe("without a fault that strikes", () => {
     expect(line.send("Heartbeat", 0).response()?.errorCode).toBe(16);
   });
 
-  test("no token follows a handshake that was refused", () => {
+  test("no SASL token is expected after a rejected handshake", () => {
     const { wire, line } = rig();
     line.send("SaslHandshake", 0, { mechanism: "PLAIN" }).answer({ errorCode: 34 });
     line.send("Heartbeat", 0);
@@ -67,7 +67,7 @@ describe("without a fault that strikes", () => {
     expect([line.atBroker, line.socket.isPaused]).toEqual([sent.frame, false]);
   });
 
-  test("a client that does not read holds the broker back, whose buffers are released", () => {
+  test("a client that does not read applies backpressure to the broker, whose buffers are released", () => {
     const { line } = rig();
     line.send("Heartbeat", 0);
     line.socket.isFull = true;
@@ -80,7 +80,7 @@ describe("without a fault that strikes", () => {
 });
 
 describe("delay", () => {
-  test("later responses wait behind a late one, and a half-closed client gets them all", () => {
+  test("later responses queue behind a delayed response, and a half-closed client receives them all", () => {
     const { wire, line, clock } = rig();
     wire.fail({ api: "Produce", delay: "1s" });
     const [first, second] = [line.send("Produce", 9, produce()), line.send("Heartbeat", 4)];
@@ -96,7 +96,7 @@ describe("delay", () => {
     expect(line.socket.state).toBe("finished");
   });
 
-  test("delays add up, also to an error, and end when they are cleared", () => {
+  test("delays add up, also apply to errors, and end when cleared", () => {
     const { wire, line, clock } = rig();
     const long = wire.fail({ delay: "1h" });
     wire.fail({ api: "Heartbeat", error: "NOT_COORDINATOR", delay: 100 });
@@ -108,7 +108,7 @@ describe("delay", () => {
     expect(sent.response()?.errorCode).toBe(16);
   });
 
-  test("late responses hold the broker back", () => {
+  test("delayed responses apply backpressure to the broker", () => {
     const { wire, line, clock } = rig();
     wire.fail({ delay: 5 });
     line.send("Heartbeat", 0);
@@ -138,7 +138,7 @@ describe("drop", () => {
     expect([line.isClosed, line.atBroker.length, line.atClient.length]).toEqual([true, 0, 0]);
   });
 
-  test("a response that the broker has made does not overtake the dropped one", () => {
+  test("a later response does not overtake the dropped response", () => {
     const { wire, line } = rig();
     wire.fail({ api: "Produce", drop: true, handled: true });
     const [first, second] = [line.send("Produce", 9, produce()), line.send("Metadata", 9)];
@@ -155,7 +155,7 @@ describe("drop", () => {
     expect(line.isClosed).toBe(true);
   });
 
-  test("with acks=0 the record is lost, and the connection goes on", () => {
+  test("with acks=0 the record is lost, and the connection stays open", () => {
     const { wire, line } = rig();
     wire.fail({ api: "Produce", drop: true });
     const [lost, next] = [line.send("Produce", 9, produce([0], 0)), line.send("Heartbeat", 4)];

@@ -1,4 +1,4 @@
-/** A wire between a client and a broker that are both played by the test, on a clock that it moves. */
+/** A proxy between a client and a broker. The test plays both sides and controls the clock. */
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { type ApiName, type Messages, messagesOf } from "../../../../src/protocol/wire/supported-apis.js";
 import {
@@ -38,7 +38,7 @@ class HandClock implements Clock {
 
 const nothing = () => undefined;
 
-/** The client's connection, as the wire has it. */
+/** The client's connection, as seen by the proxy. */
 class Socket implements Connection {
   readonly remote = { host: "127.0.0.1", port: 50_000 };
   readonly local = { host: "127.0.0.1", port: 9092 };
@@ -75,13 +75,13 @@ class Socket implements Connection {
 }
 
 export interface Sent<Name extends ApiName> {
-  /** With its length. */
+  /** Includes the length prefix. */
   readonly frame: Buffer;
-  /** What the broker has got of it. */
+  /** The request as the broker received it. */
   atBroker(): Infer<Messages<Name>["request"]> | null;
-  /** The broker responds. */
+  /** Sends the broker's response. */
   answer(response?: Input<Messages<Name>["response"]>): void;
-  /** What the client has got. */
+  /** The response as the client received it. */
   response(): Infer<Messages<Name>["response"]> | null;
 }
 
@@ -112,13 +112,13 @@ export class Line {
     return Buffer.concat(this.socket.written);
   }
 
-  /** After what was written has left. */
+  /** Completes pending writes, and then checks whether the socket is closed. */
   get isClosed(): boolean {
     for (const release of this.socket.releases.splice(0)) release();
     return this.socket.state === "destroyed";
   }
 
-  /** The chunk is lent. */
+  /** Delivers the bytes in a borrowed chunk, which is valid only during the call. */
   push(bytes: Uint8Array): void {
     const chunk = Buffer.from(bytes);
     this.socket.data(chunk);
@@ -132,7 +132,7 @@ export class Line {
   }
 
   prepare<Name extends ApiName>(api: Name, version: number, body?: Input<Messages<Name>["request"]>): Sent<Name> {
-    // The types are those of `Sent`.
+    // The cast is safe because `Sent` provides the real types.
     const { request, response } = messagesOf(api as ApiName) as unknown as Messages<"Heartbeat">;
     const correlationId = ++this.#id;
     const header = { correlationId, clientId: this.clientId };

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { TrafficRecorder } from "../../../../src/testing/kit/wire/traffic-recorder.js";
 import { produce, rig } from "./rig.js";
 
-test("an exchange has both frames and their times; logins are left out", () => {
+test("an exchange has both frames and their times, and authentication is not recorded", () => {
   const { wire, line, clock } = rig();
   for (const api of ["SaslHandshake", "SaslAuthenticate"] as const) line.send(api, 1).answer();
   line.send("AlterUserScramCredentials", 0).answer();
@@ -26,7 +26,7 @@ test("an exchange has both frames and their times; logins are left out", () => {
   expect(wire.exchanges()).toEqual([]);
 });
 
-test("what idle clients exchange is removed, and all else is kept", () => {
+test("idle clients' traffic is discarded, and all other traffic is kept", () => {
   const { wire, line } = rig();
   const topics = [{ topic: "orders", partitions: [{ partition: 0 }] }];
   const fetched = (partition: object) => ({ responses: [{ topic: "orders", partitions: [partition] }] });
@@ -47,7 +47,7 @@ test("what idle clients exchange is removed, and all else is kept", () => {
 test.each([
   { bytes: 20, count: 9 },
   { bytes: 99, count: 2 },
-])("beyond %j the history is refused, until it begins anew", (limits) => {
+])("beyond %j the history is unavailable until recording restarts", (limits) => {
   const recording = new TrafficRecorder({ ...limits, sweepCount: 9 });
   const times = { sentMs: 0, endedMs: 0, isForwarded: true, isInjected: false };
   const add = () =>

@@ -1,4 +1,4 @@
-/** What is said of two ways follows from what was measured, also where something never came to rest. */
+/** The summary of the two group designs must reflect the measurements, even if a group never stabilized. */
 import { expect, test } from "vitest";
 import type { Cost, Event } from "../../../../src/testing/lab/old-consumer/measure-rebalance-cost.js";
 import { summaryText } from "../../../../src/testing/lab/old-consumer/format-rebalance-costs.js";
@@ -10,7 +10,7 @@ const cost = (event: Event, measured: Partial<Cost>): Cost => ({
   ...measured,
 });
 
-test("a row an event, the old consumer on the left and the coordinator on the right", () => {
+test("the table has one row per event, with the old consumer left of the coordinator", () => {
   const text = summaryText({
     sessionMs: 6_000,
     oldConsumer: [

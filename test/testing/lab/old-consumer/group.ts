@@ -1,4 +1,7 @@
-/** Old consumers in simulated time, each on a machine of its own, with a ZooKeeper server of ours. It records commits, and when a member learned that its session had expired. */
+/**
+ * Old (ZooKeeper-based) consumers in simulated time, each on its own machine, with our ZooKeeper server. Records
+ * commits, and when each member learned that its session had expired.
+ */
 import { nodeId } from "../../../../src/platform/base/branded-id-types.js";
 import type { OwnershipHistory } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 import {
@@ -30,11 +33,11 @@ export class SimGroup {
   readonly sim: LiveSimulation;
   readonly group: ZooKeeperGroup;
   readonly members: ZooKeeperMember[] = [];
-  /** Acknowledged, in this order. */
+  /** Acknowledged commits, in order. */
   readonly committed: Committed[] = [];
-  /** By a member's name: when it learned that its session had expired. */
+  /** The times at which each member learned that its session had expired, by member name. */
   readonly expired = new Map<string, readonly number[]>();
-  /** By a member's name: when there was no way between it and the server. */
+  /** The intervals during which a member was disconnected from the server. */
   readonly cuts: { readonly name: string; readonly fromMs: number; toMs: number }[] = [];
   /** A session outside of the group. */
   readonly observer: ZooKeeper;
@@ -83,7 +86,6 @@ export class SimGroup {
     return member;
   }
 
-  /** It leaves, or is killed. */
   remove(member: ZooKeeperMember, how: "leave" | "crash"): Promise<void> {
     this.members.splice(this.members.indexOf(member), 1);
     if (how === "leave") return member.leave();
@@ -91,7 +93,7 @@ export class SimGroup {
     return Promise.resolve();
   }
 
-  /** The way between a member and the server. */
+  /** Sets faults on the link between a member and the server. */
   fault(member: ZooKeeperMember, faults: Partial<LinkFaults>): void {
     const open = this.cuts.find(({ name, toMs }) => name === member.name && toMs === Infinity);
     if (faults.state === "up" && open !== undefined) open.toMs = this.nowMs;
@@ -111,7 +113,7 @@ export class SimGroup {
     return this.members.map(({ name }) => this.ownerships.current(name).length);
   }
 
-  /** Waits until no ownership has changed for longer than a member goes on trying. */
+  /** Waits until partition ownership has been stable for longer than a member's retry period. */
   async rest(): Promise<void> {
     const changes = () => this.ownerships.all.length * 2 - this.ownerships.current().length;
     for (let seen = -1; seen !== changes();) {

@@ -1,4 +1,6 @@
-/** Both ways through the same events, in simulated time: what is counted, and what differs by design. */
+/**
+ * Runs both group designs through the same events in simulated time, and checks their costs and inherent differences.
+ */
 import { expect, test } from "vitest";
 import { CoordinatedGroup } from "../../../../src/testing/lab/old-consumer/coordinated-group.js";
 import {
@@ -32,7 +34,7 @@ async function costsOf(clock: Clock, group: Group): Promise<Costs> {
   return Object.fromEntries(costs.map((cost) => [cost.event, cost])) as Costs;
 }
 
-test("old consumers: each change is a rebalance of all, and each offset a write to the quorum", async () => {
+test("old consumers: each change rebalances all members, and each offset commit is a quorum write", async () => {
   const group = await SimGroup.start(1, PARTITIONS);
   const world = group.sim.world("members");
   const connect = () => connectZooKeeper(world, zookeeperConfig(SESSION_MS));
@@ -43,12 +45,12 @@ test("old consumers: each change is a rebalance of all, and each offset a write 
   expect(crash.rebalances).toBeGreaterThanOrEqual(MEMBERS - 1);
   expect(crash.longestUnreadMs).toBeGreaterThan(SESSION_MS / 2);
   expect(join.watchEvents).toBeGreaterThanOrEqual(MEMBERS);
-  expect(join.reads).toBeGreaterThan(MEMBERS * MEMBERS); // each reads the registration of each
+  expect(join.reads).toBeGreaterThan(MEMBERS * MEMBERS); // every member reads every member's registration
   expect(commit).toMatchObject({ rebalances: 0, writes: PARTITIONS, watchEvents: 0, wholeAfterMs: 0 });
   await group.close();
 });
 
-test("a group with a coordinator: one list of shares a change, and offsets are no affair of the quorum", async () => {
+test("with a coordinator: one assignment per change, and offset commits do not involve the quorum", async () => {
   const cluster = await LiveCluster.start(1);
   const world = cluster.sim.world("members");
   const broker = await cluster.withClient(1, (client) => Promise.resolve(client.address));

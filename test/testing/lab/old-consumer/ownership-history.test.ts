@@ -1,4 +1,7 @@
-/** What a group's ownerships amount to: since when each partition has one reader, and what had none or two. */
+/**
+ * Analysis of a group's ownership history: since when each partition has had exactly one reader, and when it had none
+ * or two.
+ */
 import { expect, test } from "vitest";
 import { coverage, type Ownership } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 
@@ -7,7 +10,7 @@ const owned = (member: string, partition: number, sinceMs: number, untilMs = Inf
   ...{ member, partition, sinceMs, untilMs, startOffset: 0 },
 });
 
-test("a group that nothing happens to is whole all the time", () => {
+test("an undisturbed group always has exactly one reader per partition", () => {
   const ownerships = [owned("a", 0, 5), owned("b", 1, 7)];
   expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
     wholeAfterMs: 0,
@@ -19,11 +22,11 @@ test("a group that nothing happens to is whole all the time", () => {
 
 test("times without a reader, and with two", () => {
   const ownerships = [
-    owned("a", 0, 0, 20), // nobody until 50
+    owned("a", 0, 0, 20), // no reader until 50
     owned("b", 0, 50),
-    owned("b", 1, 0, 60), // two from 40 to 60
+    owned("b", 1, 0, 60), // two readers from 40 to 60
     owned("c", 1, 40),
-    owned("a", 2, 0, 10), // is not asked for
+    owned("a", 2, 0, 10), // this partition is not analyzed
   ];
   expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
     wholeAfterMs: 50,

@@ -1,4 +1,7 @@
-/** Range assignment: members that have read the same lists compute the same shares, and together these are all partitions, each once. */
+/**
+ * Range assignment: members that read the same lists compute the same assignment, which covers each partition exactly
+ * once.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { rangesOf } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
@@ -15,7 +18,7 @@ test("ranges are contiguous, and the first ones are longer by one", () => {
   expect(rangesOf(numbers(2), 0)).toEqual([]);
 });
 
-test("whatever the group, each partition is in one share, in whichever order the list came", () => {
+test("for any group and list order, each partition is assigned exactly once", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 64 }), (members, partitions) => {
       const ranges = rangesOf(numbers(partitions), members);
@@ -27,12 +30,13 @@ test("whatever the group, each partition is in one share, in whichever order the
   );
 });
 
-test("members that have read different lists compute shares that overlap, or leave a partition without an owner", () => {
+test("members that read different lists compute overlapping or incomplete assignments", () => {
   const share = (member: string, known: readonly string[]) => rangesOf(numbers(4), known.length)[known.indexOf(member)];
   const [before, after] = [
     ["a", "b"],
     ["a", "b", "c"],
   ];
-  expect([share("a", after), share("b", before), share("c", after)]).toEqual([[0, 1], [2, 3], [3]]); // b has not heard that c came
-  expect([share("a", before), share("b", after)]).toEqual([[0, 1], [2]]); // nor that it left
+  // b does not know that c has joined
+  expect([share("a", after), share("b", before), share("c", after)]).toEqual([[0, 1], [2, 3], [3]]);
+  expect([share("a", before), share("b", after)]).toEqual([[0, 1], [2]]); // b does not know that c has left
 });

@@ -1,16 +1,16 @@
-/** A group without a coordinator, in simulated time: what its members agree on, and the two gaps in which they do not. */
+/** A group without a coordinator, in simulated time: how its members agree, and the two cases in which they do not. */
 import { expect, test } from "vitest";
 import type { Ownership } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 import { TOPIC, type ZooKeeperMember } from "../../../../src/testing/lab/old-consumer/zookeeper-group.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { SESSION_MS, SimGroup } from "./group.js";
 
-/** What a client takes to reach the server again. */
+/** The time that a client needs to reconnect to the server. */
 const HEARS_MS = SESSION_MS;
 
 const once = (count: number) => Array.from({ length: count }, () => 1);
 
-test("members share the partitions when one joins, leaves and is killed, and go on from what is committed", async () => {
+test("members rebalance after a join, a leave and a crash, and resume from committed offsets", async () => {
   const group = await SimGroup.start(1, 6);
   const first = group.join();
   await group.sim.until("it has them all", () => group.loads[0] === 6);
@@ -26,13 +26,13 @@ test("members share the partitions when one joins, leaves and is killed, and go 
   const killedMs = group.nowMs;
   await group.remove(second, "crash");
   await group.sim.until("the third one has them all", () => group.loads[0] === 6);
-  expect(group.nowMs - killedMs).toBeGreaterThan(SESSION_MS / 2); // until then its session lived on
+  expect(group.nowMs - killedMs).toBeGreaterThan(SESSION_MS / 2); // the killed member's session had to expire first
   expectOffsetsKept(group);
   expect(group.committed.length).toBeGreaterThan(6);
   await group.close();
 });
 
-test("a topic that gets more partitions is shared anew", async () => {
+test("a topic that gains partitions is rebalanced", async () => {
   const group = await SimGroup.start(2, 4);
   group.join();
   group.join();
@@ -43,11 +43,11 @@ test("a topic that gets more partitions is shared anew", async () => {
   await group.close();
 });
 
-test("giving up: a member that has failed four times reads nothing, and its share stays unread until the group changes again", async () => {
+test("after four failed rebalances, a member's partitions stay unread until the group changes again", async () => {
   const group = await SimGroup.start(3, 4);
   const holder = group.join(20 * 1_000);
   await group.sim.until("it has them all", () => group.loads[0] === 4);
-  group.fault(holder, { state: "stalled" }); // for less than its session
+  group.fault(holder, { state: "stalled" }); // for less than the session timeout
   group.join();
   await group.sim.until("the newcomer has given up", () => group.group.tally.gaveUp === 1);
   group.fault(holder, { state: "up" });
@@ -60,7 +60,7 @@ test("giving up: a member that has failed four times reads nothing, and its shar
   await group.close();
 });
 
-test("late expiry: a member that is cut off reads on beside its successor, until it learns that its session has expired", async () => {
+test("an isolated member keeps reading alongside its successor until it learns of its session expiry", async () => {
   const group = await SimGroup.start(4, 4);
   const [lost] = [group.join(), group.join()];
   await group.sim.until("they have two each", () => group.loads.every((load) => load === 2));
@@ -75,13 +75,13 @@ test("late expiry: a member that is cut off reads on beside its successor, until
   await group.close();
 });
 
-test("a member that was cut off for less than its session sees afterwards what has changed meanwhile", async () => {
+test("a member isolated for less than its session timeout later sees the changes that it missed", async () => {
   const group = await SimGroup.start(5, 4);
   const [away, other] = [group.join(20_000), group.join()];
   await group.sim.until("they have two each", () => group.loads.every((load) => load === 2));
   group.fault(away, { state: "black-hole" });
   await group.remove(other, "leave");
-  await group.sim.sleep(15_000); // by now it has lost its connection, and with it the event
+  await group.sim.sleep(15_000); // by now the member has lost its connection, and with it the watch event
   expect(group.loads).toEqual([2]);
   group.fault(away, { state: "up" });
   await group.sim.until("it has them all", () => group.loads[0] === 4);
@@ -90,7 +90,7 @@ test("a member that was cut off for less than its session sees afterwards what h
 });
 
 test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
-  "whatever joins, leaves, crashes and delays happen, at rest each partition has one owner, seed %i",
+  "after any joins, leaves, crashes and delays, each partition settles on one owner, seed %i",
   async (seed) => {
     const draws = SeededRandom.from(seed).fork("group");
     const group = await SimGroup.start(seed, 4 + draws.below(12));
@@ -106,7 +106,7 @@ test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
     for (const member of group.members) group.fault(member, { state: "up", slowness: 1 });
     await group.rest();
     if (group.group.tally.gaveUp > 0) {
-      group.join(); // whoever has given up tries again
+      group.join(); // makes members that ran out of retries rebalance again
       await group.rest();
     }
 
@@ -132,7 +132,10 @@ const ownershipsOf = ({ ownerships }: SimGroup, partition: number): readonly Own
 
 const partitionsOf = ({ partitions }: SimGroup): readonly number[] => Array.from({ length: partitions }, (_, i) => i);
 
-/** Two read a partition only where the first one was cut off until its session had expired, and had not learned of that. */
+/**
+ * A partition may have two readers only if the first was isolated until its session expired, and had not yet learned of
+ * the expiry.
+ */
 function expectOneReader(group: SimGroup): void {
   const wrong = partitionsOf(group).flatMap((partition) => {
     const all = ownershipsOf(group, partition);
@@ -149,10 +152,11 @@ function isLateExpiry({ cuts, expired, members }: SimGroup, { member, untilMs }:
       name === member && fromMs + SESSION_MS / 2 <= next.sinceMs && next.sinceMs <= toMs + HEARS_MS,
   );
   const hasHeard = expired.get(member)?.includes(untilMs) === true;
-  return wasCutOff && (hasHeard || !members.some(({ name }) => name === member)); // it may have ended itself before it heard
+  // the member may have stopped before it learned of the expiry
+  return wasCutOff && (hasHeard || !members.some(({ name }) => name === member));
 }
 
-/** A new owner starts at the last commit or after it, and no commit goes back. */
+/** A new owner starts at or after the last commit, and committed offsets never decrease. */
 function expectOffsetsKept(group: SimGroup): void {
   for (const partition of partitionsOf(group)) {
     const offsets = group.committed.filter((one) => one.partition === partition);

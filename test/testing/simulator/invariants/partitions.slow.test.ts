@@ -1,4 +1,7 @@
-/** Each invariant of metadata, partitions and disks fires on what breaks it, and says nothing on the same story told soundly. */
+/**
+ * Each metadata, partition and disk invariant reports a staged violation, and accepts the correct version of the same
+ * scenario.
+ */
 import { describe, expect, test, vi } from "vitest";
 import { epoch, nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { MetadataRecord, PartitionChange } from "../../../../src/controller/metadata/records.js";
@@ -76,7 +79,7 @@ const HELLO: Hello = {
   reads: 0,
   parts: true,
 };
-/** Three brokers register at positions 2, 3 and 4, and are let in. */
+/** Three brokers register at positions 2, 3 and 4, and are unfenced. */
 const BROKERS: readonly (readonly MetadataRecord[])[] = [
   ...all.map((n) => [registered(n)]),
   all.map((n) => ({ kind: "broker-changed", id: nodeId(n), epoch: BigInt(1 + n), fenced: false, stopping: false })),
@@ -103,7 +106,7 @@ const MADE: readonly MetadataRecord[] = [
   },
 ];
 
-/** How node 3 asks to be registered. */
+/** Node 3's registration request. */
 const ASK = {
   nodeId: nodeId(3),
   incarnation: uuid(id(103)),
@@ -143,7 +146,7 @@ function row({ isr, elr = [], leader, leaderEpoch, partitionEpoch, unclean = fal
 }
 const changed = (next: Next): readonly MetadataRecord[] => [{ kind: "partitions-changed", topicId, rows: [row(next)] }];
 
-/** What the metadata could not even take is told of as by its replay: the row alone. */
+/** Emits a single partition row as a replay would. Used for changes that the metadata image would reject. */
 function tellRow(stage: Stage, next: Next): void {
   const { metadata } = stage.probes;
   const before = metadata.image.topicById(topicId)?.partition(0);
@@ -160,7 +163,7 @@ function tellRow(stage: Stage, next: Next): void {
 }
 
 describe("metadata", () => {
-  test("broker-epoch: told an epoch that is no registration of its own, or registered while unfenced", () => {
+  test("broker-epoch: a broker gets another registration's epoch, or registers while unfenced", () => {
     const stage = new Stage(brokerEpoch);
     for (const from of all) stage.probes.controllers.onHeartbeat.emit({ from, applied: BigInt(1 + from), ends: [] });
     stage.metadata(...BROKERS);
@@ -174,7 +177,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("broker-epoch: a broker is let in that does not know its own registration yet", () => {
+  test("broker-epoch: a broker is unfenced before it has applied its own registration", () => {
     const stage = new Stage(brokerEpoch);
     for (const from of all)
       stage.probes.controllers.onHeartbeat.emit({ from, applied: from === 3 ? 3n : 4n, ends: [] });
@@ -182,14 +185,14 @@ describe("metadata", () => {
     expect(stage.violations).toEqual([expect.stringContaining("broker 3 is unfenced")]);
   });
 
-  test("answers-committed: a controller answers as of an entry that only its own disk has", () => {
+  test("answers-committed: a controller's response reflects an entry that only its own disk has", () => {
     const stage = new Stage(responsesCommitted);
     stage.metadata(...BROKERS);
     const answer = (position: number) => stage.probes.controllers.onResponse.emit({ from: 1, to: 2, position });
     answer(5);
     stage.log(1, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
     stage.log(2, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
-    answer(6); // on a majority, and nobody else was told yet
+    answer(6); // the entry is on a majority, but its commit is not yet announced
     expect(stage.violations).toEqual([]);
     stage.log(1, [VOTERS, ...Array.from({ length: 6 }, (_, i) => data(`t${i}`, 2))]);
     answer(7);
@@ -203,16 +206,16 @@ describe("metadata", () => {
     const longer = [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))];
     stage.vote(1, 2, 1);
     stage.log(2, longer);
-    answer(6); // one of three
+    answer(6); // only one of three disks has the entry
     expect(stage.violations.splice(0)).toEqual(one);
     stage.log(3, longer);
     answer(6);
     expect(stage.violations).toEqual([]);
-    answer(7); // on no disk
+    answer(7); // no disk has the entry
     expect(stage.violations).toEqual(one);
   });
 
-  test("lease-confirmed: a fenced broker is told that its lease stands", () => {
+  test("lease-confirmed: a fenced broker's lease is confirmed", () => {
     const stage = new Stage(leaseConfirmed);
     const fence = (n: number, fenced: boolean): MetadataRecord => ({
       kind: "broker-changed",
@@ -237,7 +240,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("reads-leased: a group is read out by a broker that nobody has told that it stands", () => {
+  test("reads-leased: a broker serves a group read without a confirmed lease", () => {
     const stage = new Stage(readsLeased);
     const read = (node: number) => {
       const call = {};
@@ -251,7 +254,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("slow-keeps-leaders: others lead for a broker that is late, though its node was heard", async () => {
+  test("slow-keeps-leaders: a slow broker loses leadership although its node is responsive", async () => {
     const stage = new Stage(slowKeepsLeaders);
     const others = (n: number): MetadataRecord[] => [
       { kind: "broker-changed", id: nodeId(n), epoch: BigInt(1 + n), fenced: false, stopping: true },
@@ -261,7 +264,7 @@ describe("metadata", () => {
     stage.arrive(2, 1);
     await stage.sim.run(1_250);
     stage.arrive(3, 1);
-    stage.arrive(2, 1, { hello: HELLO }); // opens a connection, and is not yet a sign of the voter
+    stage.arrive(2, 1, { hello: HELLO }); // a connection handshake does not yet show that the voter is alive
     await stage.sim.run(1_460);
     for (const node of [2, 3]) stage.arrive(node, 1);
     await stage.sim.run(1_600);
@@ -271,7 +274,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("replicas-leave-last: old replicas leave before a new one is in sync, or within a reign", () => {
+  test("replicas-leave-last: old replicas leave before a new one is in sync, or without a new leader epoch", () => {
     const tell = (isr: readonly number[], leaderEpoch: number) => {
       const stage = new Stage(replicasLeaveLast);
       stage.metadata(...BROKERS, MADE);
@@ -294,7 +297,7 @@ describe("metadata", () => {
     expect(tell([4, 2], 0)).toEqual(one);
   });
 
-  test("place-lost: another disk, or a loss that was told of, and still in the ISR", () => {
+  test("place-lost: a broker with a new disk or a reported loss stays in the ISR", () => {
     const fenced: MetadataRecord = { kind: "broker-changed", id: nodeId(3), epoch: 4n, fenced: true, stopping: false };
     const renewed: MetadataRecord = {
       ...(registered(3) as Extract<MetadataRecord, { kind: "broker-registered" }>),
@@ -324,7 +327,7 @@ describe("metadata", () => {
     expect(tell([{ topicId, partition: 0 }], registered(3), all)).toEqual(one);
   });
 
-  test("partition-epochs: they leap, fall, or a leader changes within one", () => {
+  test("partition-epochs: an epoch skips or decreases, or the leader changes within an epoch", () => {
     const stage = new Stage(partitionEpochs);
     stage.metadata(...BROKERS, MADE, changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
     expect(stage.violations).toEqual([]);
@@ -334,11 +337,11 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("one-leader-per-epoch: two in the metadata, or a batch from somebody else", () => {
+  test("one-leader-per-epoch: the metadata has two leaders, or a non-leader writes a batch", () => {
     const stage = new Stage(oneLeaderPerEpoch);
     stage.metadata(...BROKERS, MADE);
     stage.append(1, [{ offset: 0 }]);
-    stage.append(2, [{ offset: 0 }]); // its copy
+    stage.append(2, [{ offset: 0 }]); // a replica of the leader's batch
     expect(stage.violations).toEqual([]);
     stage.append(2, [{ offset: 1 }]);
     expect(stage.violations.splice(0)).toEqual(one);
@@ -346,7 +349,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("leader-in-isr-or-elr: elected from outside, fenced, or not in its own ISR", () => {
+  test("leader-in-isr-or-elr: the leader is ineligible, fenced, or not in its own ISR", () => {
     const stage = new Stage(leaderInIsrOrElr);
     stage.metadata(...BROKERS, MADE, changed({ isr: [1], elr: [2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
     tellRow(stage, { isr: [2], elr: [1], leader: 2, leaderEpoch: 1, partitionEpoch: 2 });
@@ -362,7 +365,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual([]);
   });
 
-  test("leader-in-isr-or-elr: where nobody is eligible another log is longer", () => {
+  test("leader-in-isr-or-elr: with no eligible replica, the elected replica lacks the most recent log", () => {
     const stage = new Stage(leaderInIsrOrElr);
     stage.metadata(...BROKERS, MADE, changed({ isr: [], leader: null, leaderEpoch: 1, partitionEpoch: 1 }));
     [
@@ -388,7 +391,7 @@ describe("metadata", () => {
     ]);
   });
 
-  test("isr-by-compare-and-set: it grows unasked, or with an incarnation that the leader did not see, or with a log that lacks something", () => {
+  test("isr-by-compare-and-set: the ISR grows unrequested, or adds a stale incarnation or an incomplete log", () => {
     const grown = { isr: [1, 2, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 2 };
     const ask = (stage: Stage, partitionEpoch: number, seen: bigint) => {
       const controllers = stage.probes.controllers as unknown as { isrRequestsFor: () => Iterable<object> };
@@ -423,12 +426,12 @@ describe("metadata", () => {
     expect(stage.violations.splice(0)).toEqual(one);
     const { facts } = stage.probes.logs.replica(1, "t", 0) ?? {};
     if (facts === undefined) throw new Error("node 1 has the log");
-    facts.start = 1; // the leader's log begins there, and so may node 3's, whatever of its old one is still on the disk
+    facts.start = 1; // the leader's log starts here, so node 3's log may too, regardless of old segments on its disk
     tellRow(stage, grown);
     expect(stage.violations).toEqual([]);
   });
 
-  test("min-isr: who leaves below the minimum is not eligible any more, or the mark moves", () => {
+  test("min-isr: below the minimum, a removed replica is not in the ELR, or the high watermark advances", () => {
     const stage = new Stage(minIsr);
     stage.metadata(...BROKERS, MADE, changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
     tellRow(stage, { isr: [1], elr: [2], leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
@@ -502,7 +505,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(violations);
   });
 
-  test("topic-ids: used again, or a name twice", () => {
+  test("topic-ids: an id is reused, or a name is duplicated", () => {
     const stage = new Stage(topicIds);
     stage.metadata(...BROKERS, MADE, [{ kind: "topic-deleted", topicId }]);
     expect(stage.violations).toEqual([]);
@@ -514,7 +517,7 @@ describe("metadata", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("producer-id-blocks: they overlap, or are not of the metadata", () => {
+  test("producer-id-blocks: blocks overlap, or are not recorded in the metadata", () => {
     const stage = new Stage(producerIdBlocks);
     stage.metadata(...BROKERS, [{ kind: "producer-ids", next: 2000n, broker: nodeId(1) }]);
     const { onProducerIds } = stage.probes.controllers;
@@ -533,7 +536,7 @@ describe("metadata", () => {
 describe("partitions", () => {
   const first = [{ offset: 0 }, { offset: 1 }];
 
-  test("acked-durable: the mark passes what a member has on its disk, or an answer leaves", () => {
+  test("acked-durable: the high watermark or an acknowledgement passes what an ISR member has on disk", () => {
     const stage = new Stage(ackedDurable);
     stage.metadata(...BROKERS, MADE);
     for (const node of all) stage.append(node, first);
@@ -551,7 +554,7 @@ describe("partitions", () => {
     expect(stage.violations.length).toBeGreaterThan(0);
   });
 
-  test("acked-durable: a leader that has not heard yet that its topic is deleted is not blamed for what the others have removed", () => {
+  test("acked-durable: a leader unaware of its topic's deletion is not blamed for data that others removed", () => {
     const gone = [{ kind: "topic-deleted", topicId: uuid(TOPIC) }] as const;
     for (const [records, found] of [
       [[], 1],
@@ -565,7 +568,7 @@ describe("partitions", () => {
     }
   });
 
-  test("acked-durable: a replica may keep another batch where the leader has deleted the place at which their logs part", () => {
+  test("acked-durable: a replica may keep a different batch if the leader has deleted the divergence point", () => {
     for (const [start, found] of [
       [0, 1],
       [2, 0],
@@ -581,7 +584,7 @@ describe("partitions", () => {
     }
   });
 
-  test("acked-durable: a leader tells of what it has not written", () => {
+  test("acked-durable: a leader acknowledges a batch that it has not written", () => {
     const stage = new Stage(ackedDurable);
     stage.metadata(...BROKERS, MADE);
     stage.append(1, first, false);
@@ -598,7 +601,7 @@ describe("partitions", () => {
     expect(stage.violations).toEqual([]);
   });
 
-  test("deleted-stays-deleted: a client is told of a start that a member of the ISR has not on its disk", () => {
+  test("deleted-stays-deleted: a client gets a log start offset that an ISR member has not persisted", () => {
     const stage = new Stage(deletedStaysDeleted);
     stage.metadata(...BROKERS, MADE);
     for (const node of all) stage.append(node, first);
@@ -621,7 +624,7 @@ describe("partitions", () => {
     expect(stage.violations).toEqual([]);
   });
 
-  test("laggards-leave: a member of the ISR lacks for long what its leader has, and the leader has not asked", async () => {
+  test("laggards-leave: an ISR member lags for too long, and the leader does not request its removal", async () => {
     const behind = async (during: (stage: Stage, second: number) => void): Promise<readonly string[]> => {
       const stage = new Stage(laggardsLeave);
       stage.metadata(...BROKERS, MADE);
@@ -677,7 +680,7 @@ describe("partitions", () => {
     expect(await behind((stage) => (stage.probes.raft.facts.at = () => [{} as never]))).toEqual([]); // written, and never committed
   });
 
-  test("deleted-stays-deleted: who comes back into the ISR still has what was deleted meanwhile", () => {
+  test("deleted-stays-deleted: a replica rejoins the ISR with records that were deleted in its absence", () => {
     const tell = (start: number) => {
       const stage = new Stage(deletedStaysDeleted);
       const shrunk = changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
@@ -696,7 +699,7 @@ describe("partitions", () => {
     expect(tell(0)).toEqual(one);
   });
 
-  test("lineage: other bytes under one offset and epoch, a hole, or an epoch that falls", () => {
+  test("lineage: different bytes at the same offset and epoch, an offset gap, or a decreasing epoch", () => {
     const stage = new Stage(lineage);
     stage.append(1, first);
     stage.append(2, [{ offset: 0 }, { offset: 1, epoch: 1, value: "later" }]);
@@ -709,7 +712,7 @@ describe("partitions", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("no-truncation-below-hw: a committed batch is cut", () => {
+  test("no-truncation-below-hw: a committed batch is truncated", () => {
     const stage = new Stage(noTruncationBelowHw);
     for (const node of all) stage.append(node, [...first, { offset: 2 }]);
     stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
@@ -727,7 +730,7 @@ describe("partitions", () => {
     ["compact", "followed by another since", one],
     ["delete", "never synced", one],
   ])(
-    "no-truncation-below-hw: after a power loss, with cleanup.policy=%s, a batch is cut that was %s",
+    "no-truncation-below-hw: after a power loss, cleanup.policy=%s, a batch is truncated that was %s",
     (policy, was, violations) => {
       const stage = new Stage(noTruncationBelowHw);
       const changes = [{ name: "cleanup.policy", value: policy }];
@@ -737,14 +740,14 @@ describe("partitions", () => {
       stage.append(2, [{ offset: 0 }]);
       const path = stage.append(2, [{ offset: 1 }], was === "synced");
       stage.run.cluster.node(2).machine.disk.losePower("all");
-      stage.run.cluster.node(2).machine.disk.losePower("all"); // again, before its recovery
+      stage.run.cluster.node(2).machine.disk.losePower("all"); // a second power loss, before recovery
       if (was === "followed by another since") stage.append(2, [{ offset: 2 }]);
       stage.truncate(2, path, batchBytes({ offset: 0 }).length);
       expect(stage.violations).toEqual(violations);
     },
   );
 
-  test("committed-kept: a new leader, or a member of the ISR, lacks what is committed", () => {
+  test("committed-kept: a new leader or an ISR member lacks committed records", () => {
     const stage = new Stage(committedKept);
     stage.metadata(...BROKERS, MADE);
     for (const node of [1, 2]) stage.append(node, first);
@@ -775,7 +778,7 @@ describe("partitions", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("committed-kept: after a failed sync a member may lack what is committed, until it is registered anew", () => {
+  test("committed-kept: after a failed sync, a member may lack committed records until it registers again", () => {
     const stage = new Stage(committedKept);
     stage.metadata(...BROKERS, MADE);
     for (const node of [1, 2]) stage.append(node, first);
@@ -794,7 +797,7 @@ describe("partitions", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("visible-below-hw: a reader gets what is not committed, or another batch", () => {
+  test("visible-below-hw: a consumer receives an uncommitted or a different batch", () => {
     const stage = new Stage(visibleBelowHw);
     stage.metadata(...BROKERS, MADE);
     for (const node of all) stage.append(node, first);
@@ -819,19 +822,20 @@ describe("partitions", () => {
     expect(stage.violations.splice(0)).toEqual(one);
     served(0, 123);
     expect(stage.violations.splice(0)).toEqual(one);
-    stage.run.cluster.node(1).current = { process: { ended: true } } as never; // it was killed as it answered, and its mark is not known
+    // the leader was killed while responding, so its high watermark is unknown
+    stage.run.cluster.node(1).current = { process: { ended: true } } as never;
     served(1, 0);
     expect(stage.violations).toEqual([]);
-    served(0, 123); // what was known to be committed still counts
+    served(0, 123); // batches known to be committed are still checked
     expect(stage.violations).toEqual(one);
   });
 
-  test("visible-below-hw: what a leader commits and serves in the moment that it is deposed is committed", () => {
+  test("visible-below-hw: a batch that a leader commits and serves as it is deposed counts as committed", () => {
     const stage = new Stage(visibleBelowHw);
     stage.metadata(...BROKERS, MADE);
     stage.append(1, [{ offset: 0 }, { offset: 1 }]);
     const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
-    const node = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
+    const node = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // the probe reads only these fields
     const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: [] };
     let partitions: readonly object[] = [{ ...row, role: "follower", epoch: 0, highWatermark: 2 }];
     const served = () => {
@@ -849,21 +853,22 @@ describe("partitions", () => {
       stage.event();
       return stage.violations.splice(0);
     };
-    expect(served()).toEqual(one); // it never led
+    expect(served()).toEqual(one); // the node was never the leader
     partitions = [{ ...row, role: "leader", epoch: 1, highWatermark: 1 }];
     expect(served()).toEqual(one);
     partitions = [{ ...row, role: "follower", epoch: 2, highWatermark: 2 }];
     expect(served()).toEqual([]);
   });
 
-  test("follower-behind-hw: a follower shows its own end, unless its leader was killed as it announced that", () => {
+  test("follower-behind-hw: a follower passes the leader's high watermark, unless the leader just crashed", () => {
     const stage = new Stage(followerBehindHw);
     stage.metadata(...BROKERS, MADE);
     for (const node of all) stage.append(node, [{ offset: 0 }, { offset: 1 }]);
     const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: all };
     const partitions = [{ ...row, role: "leader", epoch: 0, highWatermark: 1 }];
     const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
-    const leader = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
+    // the probe reads only these fields
+    const leader = { id: 1, isUp: true, current: { broker } } as unknown as SimNode;
     stage.probes.brokers.observe(leader);
     stage.run.cluster.node(2).current = { process: { ended: false } } as never;
     const shows = (highWatermark: number) => {
@@ -883,7 +888,7 @@ describe("partitions", () => {
     expect([shows(2), shows(3)]).toEqual([[], one]);
   });
 
-  test("sequences-contiguous: one is doubled, left out, or an old epoch goes on", () => {
+  test("sequences-contiguous: a sequence number is duplicated or skipped, or an old epoch continues", () => {
     const story = (...batches: readonly (readonly [epoch: number, sequence: number])[]) => {
       const stage = new Stage(sequencesContiguous);
       stage.append(
@@ -923,7 +928,7 @@ describe("partitions", () => {
     [999, 1],
     [1_000, 0],
   ])(
-    "a leader takes again what it has, and a node's snapshot lacks it, %i ms after it heard of the producer: forgotten is what was silent for a second",
+    "a duplicate batch or missing producer state after %i ms idle is allowed only past the 1 s expiry",
     async (silentMs, found) => {
       const settings = { "producer.id.expiration.ms": "1000" };
       const stages = [new Stage(sequencesContiguous, 3, settings), new Stage(producerState, 3, settings)];
@@ -931,7 +936,7 @@ describe("partitions", () => {
         const batch = { producer: { id: 7n, epoch: 0, sequence: 0 }, madeMs: 500 };
         await stage.sim.run(500);
         stage.append(1, [{ offset: 0, ...batch }]);
-        await stage.sim.run(500 + silentMs - 1); // clocks show whole milliseconds
+        await stage.sim.run(500 + silentMs - 1); // clocks have millisecond resolution
         if (i === 0) {
           stage.append(1, [{ offset: 1, ...batch }]);
           stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
@@ -944,7 +949,7 @@ describe("partitions", () => {
     },
   );
 
-  test("producer-state: a snapshot of producers says other than the log", () => {
+  test("producer-state: a producer snapshot disagrees with the log", () => {
     const stage = new Stage(producerState);
     stage.append(1, [{ offset: 0, producer: { id: 7n, epoch: 0, sequence: 4 } }]);
     const kept = (sequence: number, name: string) => {
@@ -963,15 +968,15 @@ describe("partitions", () => {
     kept(4, "00000000000000000001");
     expect(stage.violations).toEqual([]);
     kept(3, "00000000000000000000");
-    expect(stage.violations.splice(0)).toEqual(one); // nothing lies below offset 0
+    expect(stage.violations.splice(0)).toEqual(one); // no batch precedes offset 0
     kept(3, "00000000000000000001");
     expect(stage.violations.splice(0)).toEqual(one);
     stage.append(1, [{ offset: 2 }]);
-    kept(3, "00000000000000000003"); // a loss of power has left a hole, which a start will find
+    kept(3, "00000000000000000003"); // a power loss has left a gap, which the next startup will detect
     expect(stage.violations).toEqual([]);
   });
 
-  test("fsync-failure-is-final: the process goes on after it", () => {
+  test("fsync-failure-is-final: the process continues after a failed sync", () => {
     const stage = new Stage(fsyncFailureIsFinal);
     const life = (name: string) => new SimLifetime(stage.sim.scheduler.thread(name), () => undefined);
     const [dead, alive] = [life("n1/node-1/broker"), life("n2/node-1/broker")];
@@ -1002,7 +1007,7 @@ describe("volumes", () => {
     stage.probes.clients.onProduce.emit({ call });
     stage.probes.clients.onRejected.emit({ ...refusal, call });
   };
-  /** Its nodes count as running for long. */
+  /** A stage whose nodes count as having run for a long time. */
   const filling = (invariant: Invariant, configs: TopicPlan["configs"] = {}) => {
     const stage = new Stage(
       invariant,
@@ -1021,7 +1026,7 @@ describe("volumes", () => {
     return stage;
   };
 
-  test("writes-return: a refusal more than a second after there is room", async () => {
+  test("writes-return: a write is rejected more than a second after disk space is freed", async () => {
     const stage = filling(writesReturn);
     leaveFree(stage, 1, 0);
     await pass(stage, 5_000);
@@ -1035,7 +1040,7 @@ describe("volumes", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("writes-return: a node that has counted itself below its reserve may refuse just above it", async () => {
+  test("writes-return: a node that fell below its reserve may still reject writes just above it", async () => {
     const stage = filling(writesReturn);
     leaveFree(stage, 1, 2 ** 30 + 10_000);
     leaveFree(stage, 1, 2 ** 30 * 1.05);
@@ -1048,7 +1053,7 @@ describe("volumes", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("writes-return: a node whose disk has never come close to its reserve may not refuse just above it", async () => {
+  test("writes-return: a node that was never near its reserve may not reject writes just above it", async () => {
     const stage = filling(writesReturn);
     leaveFree(stage, 1, 2 ** 30 * 1.05);
     await pass(stage, 5_000);
@@ -1059,7 +1064,7 @@ describe("volumes", () => {
   test.each([
     [[1], one],
     [[1, 2], []],
-  ])("served-elsewhere: a leader goes on refusing while nodes %j have no room", async (full, expected) => {
+  ])("served-elsewhere: a leader keeps rejecting writes while nodes %j have no disk space", async (full, expected) => {
     const stage = filling(servedElsewhere);
     for (const node of full) leaveFree(stage, node, 0);
     stage.scan();
@@ -1075,15 +1080,18 @@ describe("volumes", () => {
   test.each([
     [false, one],
     [true, []],
-  ])("leaders-settle: five leaders in turn; the room changes meanwhile: %s", async (changes, expected) => {
-    const stage = filling(leadersSettle);
-    for (let i = 1; i <= 5; i++) {
-      await pass(stage, 100);
-      if (changes && i === 3) leaveFree(stage, 2, 0);
-      tellRow(stage, { isr: all, leader: 2 + (i % 2), leaderEpoch: i, partitionEpoch: i });
-    }
-    expect(stage.violations).toEqual(expected);
-  });
+  ])(
+    "leaders-settle: five consecutive leader changes; free disk space changes meanwhile: %s",
+    async (changes, expected) => {
+      const stage = filling(leadersSettle);
+      for (let i = 1; i <= 5; i++) {
+        await pass(stage, 100);
+        if (changes && i === 3) leaveFree(stage, 2, 0);
+        tellRow(stage, { isr: all, leader: 2 + (i % 2), leaderEpoch: i, partitionEpoch: i });
+      }
+      expect(stage.violations).toEqual(expected);
+    },
+  );
 
   test.each([
     ["delete", 0, 1, []],
@@ -1091,7 +1099,7 @@ describe("volumes", () => {
     ["delete", Infinity, 1, one],
     ["delete", 0, 2, one],
   ])(
-    "pressure-spares: a topic says %s, %d bytes are free, its start goes to %d",
+    "pressure-spares: the topic's policy is %s, %d bytes are free, and its log start moves to %d",
     async (says, free, start, expected) => {
       const stage = filling(pressureSpares, { "kontiki.retention.under.pressure": says });
       leaveFree(stage, 1, free);
@@ -1105,7 +1113,7 @@ describe("volumes", () => {
   test.each([
     [true, []],
     [false, one],
-  ])("empty-disk-follows: it leads after its disk was replaced; it has caught up: %s", (caughtUp, expected) => {
+  ])("empty-disk-follows: a replica leads after its disk was replaced; it has caught up: %s", (caughtUp, expected) => {
     const stage = filling(emptyDiskFollows);
     stage.probes.logs.lose(2, "/data");
     if (!caughtUp) stage.truncate(2, `${stage.folder(2)}/00000000000000000000.log`, 0);
@@ -1113,7 +1121,7 @@ describe("volumes", () => {
     expect(stage.violations).toEqual(expected);
   });
 
-  test("fsync-failure-is-final: a broker with several folders goes on, but not in the one that has failed", () => {
+  test("fsync-failure-is-final: a broker may keep using its other log directories, but not the failed one", () => {
     const stage = new Stage(fsyncFailureIsFinal, 3, { "log.dirs": "/data,/disk2" });
     for (const [node, path] of [
       [1, "/disk2/x"],
@@ -1288,7 +1296,7 @@ describe("retention", () => {
     [4_990, 0],
     [5_010, 1],
     [7_010, 3],
-  ])("with retention.ms=5000, the start at %d ms is at most %d", async (atMs, start) => {
+  ])("with retention.ms=5000, the log start offset at %d ms is at most %d", async (atMs, start) => {
     const stage = retaining({ "retention.ms": "5000" });
     await runUntil(stage, atMs);
     expect(highestStart(stage)).toBe(start);
@@ -1298,7 +1306,7 @@ describe("retention", () => {
     [2 * BATCH_BYTES + 1, 0],
     [2 * BATCH_BYTES, 1],
     [BATCH_BYTES, 2],
-  ])("with retention.bytes=%d, the start is at most %d", (bytes, start) => {
+  ])("with retention.bytes=%d, the log start offset is at most %d", (bytes, start) => {
     expect(highestStart(retaining({ "retention.bytes": String(bytes) }))).toBe(start);
   });
 
@@ -1327,13 +1335,13 @@ describe("retention", () => {
     expect(highestStart(stage)).toBe(1);
   });
 
-  test("DeleteRecords permits the requested start", () => {
+  test("DeleteRecords permits the requested log start offset", () => {
     const stage = retaining({});
     stage.probes.clients.onDeleteAsked.emit({ node: 1, topic: "t", partition: 0, start: 2 });
     expect(highestStart(stage)).toBe(2);
   });
 
-  test("a corrupt replica may not lead with a higher start", () => {
+  test("a corrupt replica may not lead with a higher log start offset", () => {
     const stage = retaining({});
     stage.damaged.add(1);
     expect(highestStart(stage)).toBe(0);

@@ -1,4 +1,4 @@
-/** Each invariant of the quorum fires on what breaks it, and says nothing on the same story told soundly. */
+/** Each quorum invariant reports a staged violation, and accepts the correct version of the same scenario. */
 import { expect, test } from "vitest";
 import { encodeMembership } from "../../../../src/controller/raft/membership-codec-and-majority.js";
 import { sealed } from "../../../../src/controller/raft/store/store-format.js";
@@ -23,7 +23,7 @@ import { data, logBytes, members, Stage, VOTERS } from "./staging.js";
 const one = [expect.anything()];
 const LOG = "/data/quorum/log/00000000000000000001.log";
 
-test("election-safety: two lead in one term", () => {
+test("election-safety: two nodes lead in the same term", () => {
   const stage = new Stage(electionSafety);
   stage.lead(1, 2, 4);
   stage.lead(1, 3, 4);
@@ -35,7 +35,7 @@ test("election-safety: two lead in one term", () => {
   ]);
 });
 
-test("election-safety: a minority has voted for who leads", () => {
+test("election-safety: a leader was elected by a minority", () => {
   const stage = new Stage(electionSafety);
   for (const node of [1, 2, 3]) stage.log(node, [VOTERS]);
   const grants = (from: number, to: number, term: number) =>
@@ -48,7 +48,7 @@ test("election-safety: a minority has voted for who leads", () => {
   expect(stage.violations).toEqual([expect.stringContaining("with 1 of 3 votes")]);
 });
 
-test("check-quorum: a leader goes on that no majority answers", async () => {
+test("check-quorum: a leader continues without responses from a majority", async () => {
   const stage = new Stage(checkQuorum);
   stage.log(1, [VOTERS]);
   const lead = async (seconds: number, meanwhile: () => void = () => undefined) => {
@@ -60,7 +60,7 @@ test("check-quorum: a leader goes on that no majority answers", async () => {
   };
   await lead(10, () => stage.arrive(3, 1));
   await lead(3);
-  await stage.sim.run(stage.sim.nowMs + 20_000); // frozen, say
+  await stage.sim.run(stage.sim.nowMs + 20_000); // for example, the node was frozen
   await lead(3);
   expect(stage.violations).toEqual([]);
   await lead(2, () => stage.arrive(1, 2));
@@ -69,7 +69,7 @@ test("check-quorum: a leader goes on that no majority answers", async () => {
   );
 });
 
-test("vote-once-durably: a vote leaves that the disk does not have, or is given twice, or a term falls", () => {
+test("vote-once-durably: a vote is sent before it is durable, is cast twice, or a term decreases", () => {
   const stage = new Stage(voteOnceDurably);
   stage.vote(2, 3, 1);
   stage.say(2, 1, { kind: "vote-answer", term: 3, granted: true });
@@ -78,11 +78,11 @@ test("vote-once-durably: a vote leaves that the disk does not have, or is given 
   stage.lead(1, 2, 3);
   stage.say(3, 1, { kind: "vote-answer", term: 3, granted: false });
   expect(stage.violations).toEqual([]);
-  stage.say(3, 1, { kind: "vote-answer", term: 3, granted: true }); // nothing on its disk
+  stage.say(3, 1, { kind: "vote-answer", term: 3, granted: true }); // no vote is on node 3's disk
   expect(stage.violations.splice(0)).toEqual(one);
-  stage.say(2, 3, { kind: "vote-answer", term: 3, granted: true }); // its disk has the other one
+  stage.say(2, 3, { kind: "vote-answer", term: 3, granted: true }); // node 2's disk has a vote for another candidate
   expect(stage.violations.splice(0)).toEqual(one);
-  stage.vote(2, 3, 3); // and now it is changed
+  stage.vote(2, 3, 3); // node 2 changes its stored vote within the term
   expect(stage.violations.splice(0)).toEqual(one);
   stage.vote(2, 2, null);
   expect(stage.violations.splice(0)).toEqual(one);
@@ -90,7 +90,7 @@ test("vote-once-durably: a vote leaves that the disk does not have, or is given 
   expect(stage.violations).toEqual(one);
 });
 
-test("leader-completeness: a disk has lost a committed entry that it had, and its node votes", () => {
+test("leader-completeness: a node votes after its disk has lost a committed entry", () => {
   const stage = new Stage(leaderCompleteness);
   stage.commit([VOTERS, data("a"), data("b")]);
   const vote = (granted: boolean) => stage.say(2, 3, { kind: "vote-answer", term: 2, granted });
@@ -110,7 +110,7 @@ test("leader-completeness: a disk has lost a committed entry that it had, and it
   expect(stage.violations).toEqual([]);
 });
 
-test("vote-once-durably: a disk that has lost its votes votes under its old name", () => {
+test("vote-once-durably: a disk that has lost its vote record votes under its old identity", () => {
   const stage = new Stage(voteOnceDurably);
   const { disk } = stage.run.cluster.node(2).machine;
   const vote = "/data/quorum/log/vote";
@@ -121,7 +121,7 @@ test("vote-once-durably: a disk that has lost its votes votes under its old name
   expect(stage.violations).toEqual(one);
 });
 
-test("vote-once-durably: a process was killed while the name of a newer record was not durable, and the older one is damaged: nothing is lost", () => {
+test("vote-once-durably: corrupting an old vote record loses nothing if its replacement becomes durable", () => {
   const stage = new Stage(voteOnceDurably);
   const vote = "/data/quorum/log/vote";
   stage.vote(2, 3, 1);
@@ -131,7 +131,7 @@ test("vote-once-durably: a process was killed while the name of a newer record w
   expect(stage.violations).toEqual([]);
 });
 
-test("log-matching: one index and term, two entries; or one entry after different ones", () => {
+test("log-matching: two entries share an index and term, or equal entries have different predecessors", () => {
   const stage = new Stage(logMatching);
   stage.log(1, [{ term: 1 }, data("a"), data("b", 2)]);
   stage.log(2, [{ term: 1 }, data("a"), data("c", 3)]);
@@ -142,7 +142,7 @@ test("log-matching: one index and term, two entries; or one entry after differen
   expect(stage.violations).toEqual(one);
 });
 
-test("leader-completeness: elected without what an earlier term committed", () => {
+test("leader-completeness: a leader is elected without an entry committed in an earlier term", () => {
   const stage = new Stage(leaderCompleteness);
   stage.commit([VOTERS, data("a"), data("b")]);
   stage.lead(2, 1, 2, 3);
@@ -152,7 +152,7 @@ test("leader-completeness: elected without what an earlier term committed", () =
   expect(stage.violations).toEqual(one);
 });
 
-test("commit-rule: told before a majority has it on disk, or of an older term, or promised before it is durable", () => {
+test("commit-rule: an entry is committed without a durable majority or in a later term, or acked unsynced", () => {
   const stage = new Stage(commitRule);
   stage.log(1, [VOTERS, data("a")]);
   stage.log(2, [VOTERS, data("a")]);
@@ -160,7 +160,7 @@ test("commit-rule: told before a majority has it on disk, or of an older term, o
   stage.lead(1, 2, 1, 2);
   expect(stage.violations).toEqual([]);
   for (const node of [1, 2]) stage.log(node, [VOTERS, data("a"), data("b")], node === 1);
-  stage.lead(1, 2, 1, 3); // written on 2, not durable
+  stage.lead(1, 2, 1, 3); // node 2 has written the entry, but not synced it
   expect(stage.violations.splice(0)).toEqual(one);
   stage.say(2, 1, {
     kind: "append-answer",
@@ -186,11 +186,11 @@ test("commit-rule: told before a majority has it on disk, or of an older term, o
 
   const old = new Stage(commitRule);
   for (const node of [1, 2, 3]) old.log(node, [VOTERS, data("a", 2)]);
-  old.lead(3, 1, 4, 2); // of term 2, by itself: Raft's figure 8
+  old.lead(3, 1, 4, 2); // commits an entry of term 2 without an entry of its own term (figure 8 of the Raft paper)
   expect(old.violations).toEqual(one);
 });
 
-test("commit-rule: who committed an entry as the leader of its term may tell of it first when it leads again", () => {
+test("commit-rule: a re-elected leader may announce a commit that it made in its earlier term", () => {
   const stage = new Stage(commitRule);
   for (const node of [1, 2, 3]) stage.log(node, [VOTERS, data("a", 2)]);
   stage.lead(1, 2, 2);
@@ -207,7 +207,7 @@ test("commit-rule: who committed an entry as the leader of its term may tell of 
   expect(stage.violations).toEqual([]);
 });
 
-test("committed-durable: a majority would not have it without power", () => {
+test("committed-durable: a committed entry would not survive a power loss on a majority", () => {
   const stage = new Stage(committedDurable);
   stage.commit([VOTERS, data("a")]);
   stage.event();
@@ -222,11 +222,11 @@ test("committed-durable: a majority would not have it without power", () => {
   expect(stage.violations).toEqual([]);
 });
 
-test("no-truncation-below-commit: a committed entry is cut, or a leader cuts its own", () => {
+test("no-truncation-below-commit: a committed entry is truncated, or a leader truncates its own log", () => {
   const stage = new Stage(noTruncationBelowCommit);
   stage.commit([VOTERS, data("a")]);
   const committed = logBytes([VOTERS, data("a")]).length;
-  stage.write(2, LOG, committed, logBytes([data("x")]).subarray(32)); // an index of its own, and no entry
+  stage.write(2, LOG, committed, logBytes([data("x")]).subarray(32)); // appends bytes that do not form a valid entry
   stage.truncate(2, LOG, committed);
   expect(stage.violations).toEqual([]);
   stage.truncate(2, LOG, committed - 1);
@@ -237,7 +237,7 @@ test("no-truncation-below-commit: a committed entry is cut, or a leader cuts its
   expect(stage.violations).toEqual(one);
 });
 
-test("snapshots: of what is not committed, or with a gap behind it", () => {
+test("snapshots: a snapshot includes uncommitted entries, or is followed by a gap", () => {
   const stage = new Stage(snapshots);
   stage.commit([VOTERS, data("a"), data("b")]);
   stage.file(1, "/data/quorum/log/00000000000000000002-1.snapshot", new Uint8Array(1));
@@ -247,11 +247,11 @@ test("snapshots: of what is not committed, or with a gap behind it", () => {
   stage.file(3, "/data/quorum/log/00000000000000000002-9.snapshot", new Uint8Array(1));
   expect(stage.violations.splice(0)).toEqual(one);
   stage.file(3, "/data/quorum/log/00000000000000000003-1.snapshot", new Uint8Array(1), false);
-  stage.sync(3, LOG); // and with it the names in that folder
+  stage.sync(3, LOG); // this also syncs the directory's entries
   expect(stage.violations).toEqual(one);
 });
 
-test("voter-change: two voters at once, or before the last change is on a majority", () => {
+test("voter-change: two voters change at once, or before the previous change is on a majority", () => {
   const change = (...nodes: readonly number[]) => ({
     term: 1,
     kind: "members" as const,
@@ -269,13 +269,13 @@ test("voter-change: two voters at once, or before the last change is on a majori
   early.commit([VOTERS, { term: 1 }]);
   early.log(1, [VOTERS, { term: 1 }, change(1, 2), change(1)]);
   expect(early.violations).toEqual(one);
-  const foreign = new Stage(voterChange); // nothing of its own term is on a majority
+  const foreign = new Stage(voterChange); // no entry of the leader's own term is on a majority
   foreign.commit([VOTERS, { term: 1 }]);
   foreign.log(1, [VOTERS, { term: 1 }, { ...change(1, 2), term: 2 }]);
   expect(foreign.violations).toEqual(one);
 });
 
-test("state-machine-safety: the feed has another batch than the log, or a snapshot another state", () => {
+test("state-machine-safety: a batch in the feed or a snapshot's state differs from the log", () => {
   const stage = new Stage(stateMachineSafety);
   stage.commit([VOTERS, data("a")]);
   const { controllers, metadata } = stage.probes;
@@ -285,11 +285,12 @@ test("state-machine-safety: the feed has another batch than the log, or a snapsh
   expect(stage.violations.splice(0)).toEqual(one);
   const head = Buffer.alloc(28 + 4);
   const end = Buffer.alloc(4, 0xff);
-  stage.file(2, "/data/quorum/log/00000000000000000002-1.snapshot", Buffer.concat([head, end])); // no block at all
+  // the snapshot has no valid block
+  stage.file(2, "/data/quorum/log/00000000000000000002-1.snapshot", Buffer.concat([head, end]));
   expect(stage.violations).toEqual(one);
 });
 
-test("removed-leader-leaves: a leader goes on after it told that its own removal is committed", async () => {
+test("removed-leader-leaves: a leader continues after announcing that its own removal is committed", async () => {
   const stage = new Stage(removedLeaderLeaves);
   stage.log(1, [VOTERS, { term: 1, kind: "members", payload: encodeMembership(members(2, 3)) }]);
   const pass = () => stage.sim.run(stage.sim.nowMs + 250);

@@ -1,4 +1,4 @@
-/** Each invariant of share groups fires on what breaks it, and says nothing on the same story told soundly. */
+/** Each share group invariant reports a staged violation, and accepts the correct version of the same scenario. */
 import { describe, expect, test } from "vitest";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
@@ -11,14 +11,14 @@ import { Stage, TOPIC } from "./staging.js";
 const AT = { topicId: TOPIC, partition: 0 };
 const GROUP = { kind: "share-group", group: "g", lockMs: 1_000, deliveryLimit: 2, isolation: "read-committed" };
 
-/** Node 1 leads a partition with two committed records; the stories are about the first. */
+/** Node 1 leads a partition with two committed records. The scenarios concern the first record. */
 class Queue extends Stage {
   readonly row = { topic: "t", partition: 0, role: "leader", epoch: 0, start: 0, highWatermark: 2, isr: [1] };
   readonly connections = { a: { isReceiving: true }, b: { isReceiving: true } };
   #nowMs = 0;
 
   constructor(invariant: Invariant) {
-    super(invariant, 3, {}, { clients: [GROUP as ClientPlan] }); // all that is asked of it
+    super(invariant, 3, {}, { clients: [GROUP as ClientPlan] }); // the probes read only these fields
     this.metadata([{ kind: "topic-made", topicId: uuid(TOPIC), name: "t" }]);
     this.append(1, [{ offset: 0 }, { offset: 1 }]);
     const node = this.run.cluster.node(1);
@@ -60,7 +60,7 @@ class Queue extends Stage {
 
 type Story = readonly [name: string, violations: number, tell: (queue: Queue) => unknown];
 
-describe("share-lock: a record that one member holds goes to another", () => {
+describe("share-lock: a record locked by one member is delivered to another", () => {
   const renewed = (response: "confirmed" | "refused") => (queue: Queue) => {
     queue.waits(800);
     queue.says("a", "renew", response);
@@ -91,7 +91,7 @@ describe("share-lock: a record that one member holds goes to another", () => {
     expect([queue.violations, queue.points]).toEqual([[], ["record delivered again by another leader"]]);
   });
 
-  test("whose lock has passed, and which must not acknowledge it any more", () => {
+  test("after the first member's lock has expired, so that member may no longer acknowledge it", () => {
     const queue = new Queue(shareLock);
     queue.gets("a", 1);
     queue.waits(1_000);

@@ -1,4 +1,7 @@
-/** A decision may be committed long after it was written. It is judged by what the broker wanted when it was written. */
+/**
+ * A decision may be committed long after it was written. It is checked against what the broker had requested when it
+ * was written.
+ */
 import { expect, test } from "vitest";
 import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { encodeBatch } from "../../../../src/controller/metadata/records.js";
@@ -19,7 +22,10 @@ const REGISTERED: MetadataRecord = {
 };
 const DRAINED: MetadataRecord = { kind: "broker-changed", id: nodeId(2), epoch: 2n, fenced: false, stopping: true };
 
-/** Controller 1 hears node 2, and moves leadership away from its broker. The decision is committed ten seconds later. */
+/**
+ * Controller 1 moves leadership away from node 2's broker although the node is responsive. The decision is committed
+ * ten seconds later.
+ */
 async function violations(yields: { readonly written: boolean; readonly committed: boolean }): Promise<string[]> {
   const stage = new Stage(slowKeepsLeaders);
   const heartbeat = (yields: boolean) =>
@@ -42,10 +48,10 @@ async function violations(yields: { readonly written: boolean; readonly committe
   return stage.violations;
 }
 
-test("a broker that asked for others to lead may have recovered when the decision is committed", async () => {
+test("a broker that asked to yield leadership may have recovered when the decision is committed", async () => {
   expect(await violations({ written: true, committed: false })).toEqual([]);
 });
 
-test("a broker that asks only afterwards does not excuse the decision", async () => {
+test("a broker's later request to yield does not justify the decision", async () => {
   expect(await violations({ written: false, committed: true })).toEqual([expect.stringContaining("at 1600 ms")]);
 });

@@ -1,4 +1,7 @@
-/** A stage for what breaks an invariant: machines whose nodes never start, and hands that put bytes on their disks and wires. */
+/**
+ * A fixture for staging invariant violations: machines whose nodes never start, and helpers that write directly to
+ * their disks and network links.
+ */
 import { encodeSegmentHead, encodeRecord, sealed } from "../../../../src/controller/raft/store/store-format.js";
 import type { Message } from "../../../../src/controller/raft/core/messages.js";
 import { encodeMembership } from "../../../../src/controller/raft/membership-codec-and-majority.js";
@@ -21,7 +24,8 @@ import type { SimLifetime } from "../../../../src/testing/sim-host/sim-lifetime.
 export const id = (n: number) => uuidFromBytes(new Uint8Array(16).fill(n));
 export const TOPIC = id(77);
 
-const LIFE = { halted: false, thread: { name: "n1/node-1/controller" } } as unknown as SimLifetime; // all that is asked of it
+// the probes read only these fields
+const LIFE = { halted: false, thread: { name: "n1/node-1/controller" } } as unknown as SimLifetime;
 
 export interface EntryIn {
   readonly term: number;
@@ -93,14 +97,14 @@ export class Stage {
 
   // ------------------------------------------------------------------------------------------------------------ disks
 
-  /** Replaces a file, durably unless told otherwise. */
+  /** Replaces a file, durably by default. */
   file(node: number, path: string, bytes: Uint8Array, durable = true): void {
     const disk = this.#disk(node);
     if (disk.tree.find(path) !== null) disk.tree.unlink(path);
     disk.tree.createFile(path);
     this.#watching.named(disk, path);
     this.write(node, path, 0, bytes);
-    this.#watching.named(disk, path); // as by the rename that real writers end with
+    this.#watching.named(disk, path); // mimics the rename with which real writers finish
     if (durable) this.sync(node, path);
   }
 
@@ -147,7 +151,7 @@ export class Stage {
     );
   }
 
-  /** The whole log anew, from entry 1. */
+  /** Rewrites the whole log, starting at entry 1. */
   log(node: number, entries: readonly EntryIn[], durable = true): void {
     this.file(node, "/data/quorum/log/00000000000000000001.log", logBytes(entries), durable);
   }
@@ -156,17 +160,17 @@ export class Stage {
     this.#watching.sent(LIFE, `n${from}`, `n${to}`, METHOD, encodeEnvelope({ message }));
   }
 
-  /** Something that one said has reached the other. */
+  /** Delivers a message from one node to another. */
   arrive(from: number, to: number, envelope: Envelope = { message: { kind: "timeout-now", term: 1 } }): void {
     this.#watching.arrived(`n${from}`, `n${to}`, METHOD, encodeEnvelope(envelope));
   }
 
-  /** As the leader of a term, with a commit index. */
+  /** Sends a message as the leader of `term`, with the given commit index. */
   lead(from: number, to: number, term: number, commit = 0): void {
     this.say(from, to, { kind: "append", term, previous: { index: 0, term: 0 }, entries: [], commit, round: 1 });
   }
 
-  /** Everybody has these entries on the disk, and node 1 leads and tells so. */
+  /** Makes the entries durable on all nodes, and has node 1 announce their commit as the leader. */
   commit(entries: readonly EntryIn[]): void {
     const term = entries.at(-1)?.term ?? 1;
     for (const node of [1, 2, 3]) this.log(node, entries);
@@ -174,7 +178,7 @@ export class Stage {
     this.lead(1, 2, term, entries.length);
   }
 
-  /** Metadata that begins with three voters and three brokers, one batch a list. */
+  /** Commits metadata, one batch per list, after an initial entry with three voters. */
   metadata(...batches: readonly (readonly MetadataRecord[])[]): void {
     this.commit([
       VOTERS,
@@ -195,7 +199,7 @@ export class Stage {
     return folder;
   }
 
-  /** Appends batches of one record. @returns the path */
+  /** Appends single-record batches. @returns the segment's path */
   append(node: number, batches: readonly BatchIn[], durable = true, root = "/data"): string {
     const path = `${this.folder(node, 0, root)}/00000000000000000000.log`;
     for (const batch of batches) {
@@ -254,7 +258,7 @@ export interface BatchIn {
   readonly epoch?: number;
   readonly value?: string;
   readonly producer?: { readonly id: bigint; readonly epoch: number; readonly sequence: number };
-  /** When its client made it. */
+  /** When the client created the batch. */
   readonly madeMs?: number;
 }
 

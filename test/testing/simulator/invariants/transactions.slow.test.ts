@@ -42,7 +42,7 @@ class Log {
     this.#next += count;
   }
 
-  /** The node loses its batches, as with its disk. */
+  /** Removes the node's batches, as a disk loss would. */
   empty(): void {
     this.stage.truncate(this.node, this.#path, 0);
     this.#size = this.#next = 0;
@@ -59,7 +59,7 @@ class Log {
     this.stage.probes.logs.marked(replica, this.#next);
   }
 
-  /** Compaction leaves these batches of the segment. */
+  /** Rewrites the segment with only these batches, as compaction would. */
   compact(...batches: readonly Uint8Array[]): void {
     this.stage.file(this.node, `${this.#path}.cleaned`, Buffer.concat(batches));
     this.stage.rename(this.node, `${this.#path}.cleaned`, `${this.#path}.swap`);
@@ -91,7 +91,7 @@ const decision = (transactionStatus: number) =>
     },
   ]);
 
-test("markers-decided: nothing was decided, or something else, or about an earlier transaction", () => {
+test("markers-decided: a marker has no decision, contradicts it, or uses an earlier transaction's", () => {
   const play = (decided: number | null, ...ends: readonly boolean[]) => {
     const stage = new Stage(markersDecided);
     const [log, state] = [new Log(stage, 1), new Log(stage, 2, "__transaction_state")];
@@ -111,7 +111,7 @@ test("markers-decided: nothing was decided, or something else, or about an earli
   expect(play(COMMITS, true, true)[0]).toContain("an earlier transaction");
 });
 
-test("markers-decided: a disk that hung writes an earlier leader's marker, whose producer has gone on elsewhere", () => {
+test("markers-decided: a stalled disk writes an earlier leader's marker after the producer has moved on", () => {
   const play = (...decided: readonly number[]) => {
     const stage = new Stage(markersDecided);
     const [hung, led, state] = [new Log(stage, 1), new Log(stage, 3, "t", 1), new Log(stage, 2, "__transaction_state")];
@@ -167,7 +167,7 @@ test("markers-decided: an earlier coordinator that fetches its own decision back
   expect(play(true).join()).toContain("decided to abort it");
 });
 
-test("stable-decided: a last stable offset is told from beyond an open transaction", () => {
+test("stable-decided: the reported last stable offset is beyond an open transaction", () => {
   const stage = new Stage(stableDecided);
   stage.run.cluster.start();
   const log = new Log(stage, 1);
@@ -190,7 +190,7 @@ test("stable-decided: a last stable offset is told from beyond an open transacti
   expect(stage.violations).toEqual([]);
 });
 
-test("compaction: the last value of a key goes, a record changes, or an open transaction loses one", () => {
+test("compaction: a key loses its last value, a record changes, or an open transaction loses a record", () => {
   const record = (key: string, value: string | null): NewRecord => ({
     key: Buffer.from(key),
     value: value === null ? null : Buffer.from(value),

@@ -1,4 +1,7 @@
-/** Controllers that ZooKeeper has elected, staged: each invariant sees its rule broken, and nothing where it is kept. */
+/**
+ * With staged ZooKeeper-elected controllers, each invariant reports a violation of its rule and accepts correct
+ * behavior.
+ */
 import { expect, test } from "vitest";
 import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { ClusterImage } from "../../../../src/controller/metadata/image-implementation.js";
@@ -18,14 +21,14 @@ const made = (name: string, topic: string = TOPIC): readonly MetadataRecord[] =>
   { kind: "topic-made", topicId: uuid(topic), name },
 ];
 
-/** What is looked at of a broker that controls. */
+/** The parts of a controller broker that the probes inspect. */
 class Controller {
   readonly open: WrittenBatch[] = [];
   newest: ClusterImage | null = null;
   image = ClusterImage.empty;
   readonly publisher = new Publisher();
   readonly fence: { readonly epoch: number };
-  /** What it has decided, from its beginning on. */
+  /** The position of this controller's latest decision. */
   #decided = 0n;
 
   constructor(
@@ -36,7 +39,7 @@ class Controller {
     this.#look();
   }
 
-  /** @param read what it finds in the nodes */
+  /** @param read the metadata that the controller reads from ZooKeeper */
   begin(read: ClusterImage): void {
     this.image = this.newest = read.with({ position: BigInt(this.fence.epoch) << 32n });
     this.#decided = this.image.position;
@@ -49,7 +52,7 @@ class Controller {
     this.#look();
   }
 
-  /** It is told that the oldest of its decisions is committed. */
+  /** Notifies the controller that its oldest pending decision is committed. */
   commit(): void {
     const [batch] = this.open.splice(0, 1);
     if (batch === undefined) return;
@@ -60,7 +63,7 @@ class Controller {
 
   #look(): void {
     const current = { process: { ended: false }, zookeeper: { membership: { decisions: this } } };
-    const node = { id: this.fence.epoch, current } as unknown as SimNode; // all that is looked at
+    const node = { id: this.fence.epoch, current } as unknown as SimNode; // the probes read only these fields
     this.stage.probes.decisions.observe([node]);
   }
 }
@@ -73,25 +76,25 @@ function founded(stage: Stage): Controller {
   return first;
 }
 
-test("successor-reads-all: a write whose answer was lost counts by what the successor has read", () => {
+test("successor-reads-all: the successor's read decides the outcome of a write whose response was lost", () => {
   for (const wasCommitted of [true, false]) {
     const stage = new Stage(successorReadsAll);
     const first = founded(stage);
     first.decide(made("unanswered"));
     expect(stage.probes.metadata.image.topicCount).toBe(0);
-    expect(stage.probes.uncommitted.mayBeBehind).toBe(false); // a quorum coordinates this stage
+    expect(stage.probes.uncommitted.mayBeBehind).toBe(false); // this stage is configured for Raft coordination
     expect(stage.probes.decisions.mayBeBehind).toBe(true);
     const read = wasCommitted ? replay(first.image, made("unanswered"), first.image.position + 1n) : first.image;
     new Controller(stage, 2).begin(read);
     expect(stage.probes.metadata.image.topicCount).toBe(wasCommitted ? 1 : 0);
     expect(stage.probes.decisions.mayBeBehind).toBe(false);
     expect(stage.violations).toEqual([]);
-    first.commit(); // the answer comes after all
+    first.commit(); // the response arrives late
     expect(stage.violations).toEqual(wasCommitted ? [] : [expect.stringContaining("broker 1, which was replaced")]);
   }
 });
 
-test("successor-reads-all: a controller begins without what was committed, or with more", () => {
+test("successor-reads-all: a controller starts with less or more than the committed metadata", () => {
   const stage = new Stage(successorReadsAll);
   const first = founded(stage);
   first.decide(made("t"));
@@ -103,7 +106,7 @@ test("successor-reads-all: a controller begins without what was committed, or wi
   expect(stage.violations).toEqual([expect.stringContaining("topic other, which was never created")]);
 });
 
-test("one-controller-followed: a broker has other metadata than was committed there, or goes back", () => {
+test("one-controller-followed: a broker's metadata differs from what was committed, or moves backwards", () => {
   const stage = new Stage(oneControllerFollowed);
   const first = founded(stage);
   const broker = { inspect: () => ({ image }) };

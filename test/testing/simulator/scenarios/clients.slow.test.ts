@@ -1,4 +1,4 @@
-/** What clients were told, and what they may be told after others took over. Rows C14, C21, C23, C24 and C28. */
+/** Responses that clients received, and what they may see after a failover. Scenarios C14, C21, C23, C24 and C28. */
 import { expect } from "vitest";
 import { type Membership, SESSION_MS } from "./stage/groups.js";
 import { scenario } from "./stage/scenario.js";

@@ -59,14 +59,19 @@ const DAMAGES: readonly (readonly [name: string, records: number, cause: (on: On
   ["no journal", 40, (on, id) => on.loseFiles([id], /kontiki-journal(-2)?$/)],
 ];
 
-/** An intact batch after a gap, which recovery truncates. It reports a loss, although the log has all records. */
+/**
+ * An intact batch after a gap, which recovery truncates. The replica reports a loss, although its log has all records.
+ */
 const tearDoubtfully = (on: On, id: number) =>
   damage(on, id, SEGMENT, (bytes) => {
     const next = Buffer.from(bytes.subarray(splitBatches(bytes).spans.at(-1)?.position));
     next.writeBigInt64BE(next.readBigInt64BE(0) + 2n, 0);
     return Buffer.concat([bytes, Buffer.alloc(next.length), next]);
   });
-/** Below the recovery point, a corrupt batch is kept. Without the leader epochs, recovery reads and finds it. */
+/**
+ * A corrupt batch below the recovery point is kept. Without the leader epoch file, recovery reads the batch and detects
+ * the corruption.
+ */
 function damageFirstBatch(on: On, id: number): void {
   on.loseFiles([id], /t-0\/leader-epoch-checkpoint$/);
   damage(on, id, SEGMENT, (bytes) => {

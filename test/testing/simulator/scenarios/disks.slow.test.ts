@@ -1,4 +1,4 @@
-/** Disks that stall, fail, lie about what they forgot, or come back damaged. Rows C13 and C15 to C18. */
+/** Disks that stall, fail, hide lost writes, or come back corrupt. Scenarios C13 and C15 to C18. */
 import { expect } from "vitest";
 import { scenario } from "./stage/scenario.js";
 
@@ -28,7 +28,7 @@ scenario(
     await on.fillQuorumLog("t", 50, 1);
     await on.until("the leader has dropped the entries that it lacks", () => (on.quorum(1)?.logStart ?? 0) > 15);
     for (let call = 90; ; call += 20) {
-      // before that it only opens what it has
+      // Earlier calls only open the node's existing files.
       await on.fillQuorumLog("t", 25, 1);
       on.start(3);
       on.powerLossAtCall(3, call);
@@ -49,7 +49,7 @@ for (const damage of ["a bit of its log is flipped", "a bit of its vote is flipp
     { nodes: 3, controller: 1 },
     async (on) => {
       await on.until("its log is on its disk", () => on.quorum(3)?.durableIndex === on.quorum(1)?.commitIndex);
-      on.powerLoss(3); // or its page cache would hide the damage
+      on.powerLoss(3); // otherwise the page cache would hide the corruption
       if (damage === "its vote is gone") on.loseFiles([3], VOTE);
       else on.flipBit(3, damage === "a bit of its log is flipped" ? LOG : VOTE);
       on.kill(1);
@@ -106,7 +106,7 @@ scenario(
   { nodes: 3, replicas: [1, 2], controller: 3 },
   async (on) => {
     await on.produce(...Array.from({ length: 9 }, (_, i) => `m${i}`));
-    await on.pass(6_000); // a checkpoint knows of them
+    await on.pass(6_000); // wait until a checkpoint covers the records
     on.powerLoss(2);
     await on.until("node 1 goes on alone", () => on.isr().length === 1);
     on.flipBit(2, /\/t-0\/.*\.log$/);
@@ -134,7 +134,7 @@ scenario(
   { nodes: 3, replicas: [1, 2], controller: 3, topic: { "internal.segment.bytes": "400" } },
   async (on) => {
     await on.produce(...Array.from({ length: 20 }, (_, i) => `m${i}`));
-    await on.pass(6_000); // a checkpoint knows of them: the next start does not look at old segments
+    await on.pass(6_000); // once a checkpoint covers the records, the next startup does not scan old segments
     on.powerLoss(1);
     await on.until("node 2 goes on alone", () => on.isr().length === 1);
     on.flipBit(1, /\/t-0\/0+\.log$/);

@@ -1,4 +1,7 @@
-/** Nodes in different regions, 100 and 200 ms for a round trip between them: they do all that near ones do, and nobody loses an election or a lease without a fault. */
+/**
+ * Nodes in different regions, with round-trip times of 100 and 200 ms, work like nearby nodes. No node loses an
+ * election or a lease without a fault.
+ */
 import { expect } from "vitest";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../../src/protocol/wire/messages/19-create-topics.js";
@@ -81,14 +84,14 @@ for (const roundTripMs of [100, 200])
         "a MiB of metadata",
         on.begin("bulk", () => withClient(on, (client) => setQuotas(client, ITEMS))),
       );
-      await on.fillQuorumLog("t", 60, 1); // what the snapshots hold is dropped from the log
+      await on.fillQuorumLog("t", 60, 1); // entries covered by snapshots are dropped from the log
       on.spread(roundTripMs);
       const term = on.quorum(1)?.term;
       on.kill(3);
       on.wipe(3);
       on.start(3);
       const position = (id: number) => on.image(id)?.position ?? 0n;
-      // Connections in the simulator carry as little as 32 KiB a round trip.
+      // Simulated connections may carry as little as 32 KiB per round trip.
       await on.until("it has all that is committed", () => position(3) >= position(1), 60_000);
       expect(on.quorum(1)?.term).toBe(term);
     },

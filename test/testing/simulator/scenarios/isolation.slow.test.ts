@@ -1,4 +1,7 @@
-/** A leader that is cut off sends its producers away, and one that has only lost the quorum, or only its followers, does not. */
+/**
+ * A fully isolated leader rejects its producers. A leader that has lost only the quorum, or only its followers, does
+ * not.
+ */
 import { expect } from "vitest";
 import { type Cast, scenario } from "./stage/scenario.js";
 

@@ -1,4 +1,4 @@
-/** The active controller is killed again and again, at any point between two heartbeats. */
+/** The active controller is killed repeatedly, at varying points between two heartbeats. */
 import { expect } from "vitest";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../../src/protocol/wire/messages/19-create-topics.js";
 import { scenario } from "./stage/scenario.js";

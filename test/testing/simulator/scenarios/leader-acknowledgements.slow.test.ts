@@ -79,7 +79,7 @@ for (const replicas of [[1], [1, 2]])
     },
   );
 
-/** Admin requests use their own connection, because they wait. */
+/** Admin requests use their own connection, because they block until they complete. */
 function reassign(on: Actors, replicas: number[]) {
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, replicas }] }];
   return on.begin("reassigning", async () => {

@@ -5,9 +5,9 @@ import { scenario } from "./stage/scenario.js";
 
 const NAMES = Array.from({ length: 10 }, (_, i) => `burst-${i}`);
 const WATCHED = [1, 2, 3];
-/** A commit that is not announced at once waits so long for a heartbeat. The goal for real nodes is 15 ms. */
+/** A commit that is not announced immediately waits this long for a heartbeat. The goal for real nodes is 15 ms. */
 const NOTICE_MS = 5;
-/** It is frozen and gets all replicas, so that nobody opens 5,000 logs. */
+/** This broker is frozen and is assigned all replicas, so that no broker opens 5,000 logs. */
 const HOLDER = 4;
 const ASSIGNMENTS = Array.from({ length: 500 }, (_, partitionIndex) => ({ partitionIndex, brokerIds: [HOLDER] }));
 

@@ -1,4 +1,4 @@
-/** Who leads the quorum, and what it may call committed. Rows C9 to C12, C14 and C25. */
+/** Quorum leadership, and which entries a leader may treat as committed. Scenarios C9 to C12, C14 and C25. */
 import { expect } from "vitest";
 import { scenario } from "./stage/scenario.js";
 
@@ -17,7 +17,7 @@ scenario(
     const index = before + 1;
     const { term: oldTerm } = raft.facts.at(index)[0] ?? { term: 0 };
 
-    // Another one leads, and dies with nothing but the first entry of its term.
+    // Another node becomes leader, and dies with only the first entry of its term.
     await on.until("one of the others leads", () => [3, 4, 5].includes(on.controller() ?? 0));
     const fifth = on.controller() ?? 0;
     const [third = 0, fourth = 0] = [3, 4, 5].filter((id) => id !== fifth);
@@ -30,7 +30,8 @@ scenario(
       () => on.quorum(fifth)?.durableIndex === on.quorum(fifth)?.lastIndex,
     );
 
-    // The first leader comes back, and carries its old entry to a third disk; the first entry of the new term stays on two.
+    // The first leader returns and replicates its old entry to a third disk. The first entry of the new term stays on
+    // two disks.
     on.stallDisk(2);
     on.heal();
     on.cut(
@@ -82,7 +83,7 @@ scenario(
       const [crashed, term] = [voter, Math.max(...[1, 2, 3].map((id) => on.quorum(id)?.term ?? 0))];
       const candidate = 6 - leader - crashed;
       on.powerLoss(crashed);
-      await on.pass(20); // what left before it lost its power arrives
+      await on.pass(20); // lets messages sent before the power loss arrive
       on.freeze(candidate);
       on.start(leader, crashed);
       await on.until(
@@ -124,7 +125,7 @@ scenario(
     on.hold(3, 2);
     await on.until("both do", () => whether(1) && whether(2));
     await on.pass(5);
-    on.heal(); // and hear at once that they could
+    on.heal(); // both receive their pre-vote responses at the same time
     on.cut([1], [2]);
     await on.until("both have asked", () => new Set(asked).size < asked.length);
     await on.until("one of them leads", () => on.controller() !== null);
@@ -153,7 +154,7 @@ scenario(
     on.cut(
       [second],
       [2, 3, 4].filter((id) => id !== second),
-    ); // its first entry is not committed yet
+    ); // the new leader's first entry is not committed yet
     const early = await on.end("it is asked to remove the first", remove(second, 1));
     expect(early).toMatchObject({ ok: false, error: "in-progress" });
     expect(voters(second)).toEqual([1, 2, 3, 4]);
@@ -242,7 +243,8 @@ scenario(
       "the quorum leads with what was committed",
       () => (on.image(on.controller() ?? 0)?.topic("x") ?? null) !== null,
     );
-    // Broker 2 never created the log of x, so only the replaced disk may have had records. That takes an operator.
+    // Broker 2 never created the log of x, so only the replaced disk may have had records. Recovery requires an
+    // operator.
     await on.until("all brokers serve", () => [1, 2, 3].every(on.isServing));
     await on.pass(5_000);
     const x = on.stage.probes.metadata.image.topic("x")?.partition(0);

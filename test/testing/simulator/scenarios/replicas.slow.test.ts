@@ -1,4 +1,7 @@
-/** Logs that part and come together again: KIP-101, KIP-279, KIP-320, KIP-966 and what went wrong on the way there. Rows C1 to C8 and C27. */
+/**
+ * Log divergence and reconciliation: KIP-101, KIP-279, KIP-320, KIP-966 and the bugs that led to them. Scenarios C1 to
+ * C8 and C27.
+ */
 import { expect } from "vitest";
 import { scenario } from "./stage/scenario.js";
 
@@ -10,7 +13,7 @@ scenario(
     await on.until("both know that m1 is committed", () => on.replica(2)?.highWatermark === 1);
     const m2 = on.send("m2");
     await on.until("the leader commits m2", () => on.replica(1)?.highWatermark === 2);
-    on.hold(1, 2); // the follower does not hear of it
+    on.hold(1, 2); // the follower does not learn the new high watermark
     expect(await on.end("m2 is acknowledged", m2)).toMatchObject({ error: "NONE", offset: 1 });
     expect(on.replica(2)).toMatchObject({ durableEnd: 2, highWatermark: 1 });
 
@@ -94,7 +97,7 @@ scenario(
     await on.until("3 leads alone", () => on.replica(3)?.role === "leader" && on.isr().length === 1);
     await on.produce("c", "d", "e");
     on.heal();
-    on.cut([2], [3, 4, 5]); // it is to hear of no new epoch before it has asked in its own
+    on.cut([2], [3, 4, 5]); // broker 2 must not learn a new epoch before it has fetched with its old epoch
     await on.until("the old leader has followed", () => on.isr().includes(1));
     expect(on.truncated(1)).toEqual([1, 2]);
     on.kill(3);
@@ -258,7 +261,7 @@ scenario(
     expect([on.log(1), on.log(2)]).toEqual([["m1"], ["m1", "a"]]);
 
     on.healDisk(1);
-    expect(on.isFenced(1)).toBe(false); // nobody has missed it yet
+    expect(on.isFenced(1)).toBe(false); // broker 1's absence has not been detected yet
     on.start(1);
     await on.until("it is back", () => on.replica(1) !== null);
     const b = await on.end("it is asked to write b where a was", on.send("b", { to: 1, acks: 1 }));
@@ -285,7 +288,8 @@ scenario(
       await on.until("it is led", () => on.replica(1)?.role === "leader");
       const ledMs = on.stage.sim.nowMs;
       await on.until("it is followed", () => on.asked.slice(before).some(({ follower }) => follower === 2));
-      expect(on.stage.sim.nowMs - ledMs).toBeLessThan(100); // a leader that lets the fetch wait costs 250 ms, and a connection
+      // a leader that delayed the fetch would cost 250 ms and a connection
+      expect(on.stage.sim.nowMs - ledMs).toBeLessThan(100);
     }
   },
 );

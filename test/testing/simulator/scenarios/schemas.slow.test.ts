@@ -1,4 +1,4 @@
-/** The schema registry on its topic: leaders that change, brokers that lag, and other programs that write there. */
+/** The schema registry and its topic under leader changes, lagging brokers and writes from other programs. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -21,7 +21,7 @@ const refusal = (text: string) => ({ status: 500, message: expect.stringContaini
 const othersThan = (id: number) => IDS.filter((one) => one !== id);
 
 test.each(["raft", "zookeeper"] as const)(
-  "%s: six clients register while each node is cut off, killed and without power: no id twice, none lost",
+  "%s: six clients register under isolation, kills and power loss, and no id is duplicated or lost",
   async (coordination) => {
     const plan = readPlan(readFileSync(join(__dirname, "../../../harness/mutants/plans/schemas.json"), "utf8"));
     const { violations, requests } = await runPlan({ ...plan, coordination }, PARTS);

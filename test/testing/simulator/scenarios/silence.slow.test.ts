@@ -1,10 +1,13 @@
-/** What a silent machine costs, with the bounds of docs/concepts/raft-or-zookeeper.md, and what a crowded one must not cost. */
+/**
+ * Failover times for an unresponsive machine, within the bounds of docs/concepts/raft-or-zookeeper.md. An overloaded
+ * machine must not cause a failover.
+ */
 import { expect } from "vitest";
 import { type Cast, scenario } from "./stage/scenario.js";
 
 type Actors = Parameters<Parameters<typeof scenario>[2]>[0];
 
-/** A fault begins at another point between two heartbeats with each. */
+/** Each seed starts the fault at a different point between two heartbeats. */
 const SEEDS = [1, 2, 5];
 const THREE: Cast = { nodes: 3, replicas: [1, 2, 3], minIsr: 2, controller: 1 };
 const SETTINGS = {
@@ -22,7 +25,7 @@ const FAULTS = {
   deaf: (on: Actors, id: number) => others(id).forEach((other) => on.lose(other, id)),
 };
 
-/** Delays of the cluster's start are forgotten by then. */
+/** By then, delays from the cluster's startup no longer have any effect. */
 const calm = (on: Actors, seed: number) => on.pass(5_000 + seed * 110);
 
 async function timed(on: Actors, steps: () => Promise<unknown>): Promise<number> {
@@ -53,7 +56,8 @@ for (const [timeouts, settings] of Object.entries(SETTINGS))
             );
             await on.until("a topic is made", made(on, "later"));
           });
-          // A deaf one has to notice that itself, before the others can miss it: two silences of half an election timeout.
+          // A node that cannot receive must detect that itself before the others can detect its silence. Each step
+          // takes half an election timeout.
           expect(ms).toBeLessThan(fault === "deaf" && timeouts !== "the defaults" ? 2_100 : 1_500);
         },
       );
@@ -80,7 +84,7 @@ for (const seed of [1, 2, 3, 4, 5])
     },
   );
 
-/** Asks again whenever the answer is a refusal. */
+/** Retries the topic creation after each rejection. */
 function made(on: Actors, name: string): () => boolean {
   let asked = on.createTopic(name, [2]);
   return () => {
@@ -120,7 +124,10 @@ async function coordinatingController(on: Actors, seed: number): Promise<number>
   return old;
 }
 
-/** The leader is held up, too briefly for its followers to mind. Cut off, it then leads for longer than they wait. */
+/**
+ * Pauses the leader, too briefly for its followers to time out. If it is then isolated, it keeps leading for longer
+ * than their timeout.
+ */
 async function makePatient(on: Actors, leader: number): Promise<void> {
   let hasSent = false;
   on.stage.probes.raft.onLeading.on(() => void (hasSent = true));
@@ -169,7 +176,7 @@ for (const seed of SEEDS) {
   );
 }
 
-/** Nothing has been elected, moved or fenced after the steps. */
+/** Asserts that the steps cause no election, leader move or fencing. */
 async function expectNoChange(on: Actors, steps: () => Promise<void>): Promise<void> {
   const standing = () => [on.quorum(1)?.term, on.partition().leaderEpoch, on.isr(), [1, 2, 3].map(on.isFenced)];
   await on.produce("before");

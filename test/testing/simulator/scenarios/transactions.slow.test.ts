@@ -1,4 +1,4 @@
-/** Transactions whose requests come late, whose coordinator dies, and whose producer is not alone. Rows C19 to C23. */
+/** Transactions with delayed requests, a dying coordinator, or competing producers. Scenarios C19 to C23. */
 import { expect } from "vitest";
 import { scenario } from "./stage/scenario.js";
 

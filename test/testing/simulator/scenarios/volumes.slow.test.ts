@@ -1,4 +1,4 @@
-/** Disks without room, and brokers with several folders. A process that ends by itself fails a scenario. */
+/** Full disks, and brokers with several log directories. A scenario fails if a process exits on its own. */
 import { expect } from "vitest";
 import { MOVING_IN } from "../../../../src/broker/log/move/move-names.js";
 import {
@@ -42,7 +42,7 @@ for (const restarted of [false, true])
         await on.until("all serve", () => [1, 2, 3].every((id) => on.isServing(id)));
       }
       for (let i = 0; i < 3; i++) {
-        on.send(`maybe ${i}`); // a broker finds out when it writes
+        on.send(`maybe ${i}`); // a broker detects the fault only when it writes
         await on.pass(1_000);
       }
       expect(await on.end("a write is answered", on.send("refused"))).toMatchObject({ error: "KAFKA_STORAGE_ERROR" });
@@ -78,7 +78,7 @@ scenario(
       await on.until("it has moved, or is without power", () => !node.isUp || !isIn(from));
       if (node.isUp) break;
       const planned = call;
-      call = Infinity; // a move that begins again is left alone
+      call = Infinity; // do not interrupt the move again when it restarts
       on.start(1);
       await on.until("it serves", () => on.isServing(1));
       await on.pass(500);

@@ -1,4 +1,7 @@
-/** The quorum shrinks and grows by `kontiki voters set` while an idempotent producer writes. Every invariant watches, and all that was acknowledged is there in the end. */
+/**
+ * `kontiki voters set` shrinks and grows the quorum while an idempotent producer writes. Every invariant is checked,
+ * and all acknowledged records must survive.
+ */
 import { expect } from "vitest";
 import { setVoters } from "../../../../src/tools/voters/set-voters.js";
 import { removeVoter } from "../../../../src/tools/voters/change-voters.js";
@@ -54,7 +57,7 @@ scenario(
       elections.push((on.quorum(1)?.term ?? 0) - term);
     }
     expect(longestMs).toBeLessThan(100);
-    expect(elections.slice(2)).toEqual([0, 0]); // whoever leads stays while others come
+    expect(elections.slice(2)).toEqual([0, 0]); // adding voters causes no election
     expect(Math.max(...elections)).toBeLessThanOrEqual(1);
   },
 );

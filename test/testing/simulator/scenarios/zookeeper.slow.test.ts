@@ -1,4 +1,7 @@
-/** Brokers that ZooKeeper coordinates: controllers that are dead, frozen, cut off or late, sessions that expire, and an ensemble that falters. */
+/**
+ * ZooKeeper-coordinated brokers with dead, frozen, isolated or slow controllers, expiring sessions and a failing
+ * ensemble.
+ */
 import { describe, expect } from "vitest";
 import { electedControllers } from "../../../../src/testing/simulator/find-active-controller.js";
 import { connectZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
@@ -17,7 +20,7 @@ function sessionOf({ cluster }: Stage, id: number) {
 
 const othersThan = (id: number | null) => IDS.filter((one) => one !== id);
 
-/** Brokers that take themselves for the controller. */
+/** Brokers that believe they are the controller. */
 const believers = ({ cluster }: Stage) => electedControllers(cluster, IDS).map((one) => one.id);
 
 scenario("the controller is killed: another broker is elected, and reads all that it had decided", CAST, async (on) => {
@@ -54,7 +57,7 @@ scenario(
   },
 );
 
-describe("a controller that does not reach ZooKeeper", () => {
+describe("a controller that cannot reach ZooKeeper", () => {
   scenario(
     "and reaches the brokers: they follow its successor, refuse what it still says, and it commits nothing",
     CAST,
@@ -92,7 +95,7 @@ describe("a controller that does not reach ZooKeeper", () => {
       await on.produce("a");
       const old = on.controller() ?? 0;
       const others = othersThan(old);
-      on.cut([old], others); // nor does it hear of its successor from other brokers
+      on.cut([old], others); // so that it does not learn of its successor from other brokers either
       for (const member of ENSEMBLE) on.hold(member, old);
       const deposed = on.begin("deleting /controller", async () => {
         const servers = ENSEMBLE.map((host) => ({ host, port: 2181 }));
@@ -167,10 +170,13 @@ scenario(
   },
 );
 
-/** A write that is under way while its server goes has no sure outcome, and its client has to ask again. */
+/**
+ * Waits until all brokers have reconnected. A write that is in flight when its server fails has an unknown outcome and
+ * must be retried.
+ */
 async function allReconnect({ pass, until, stage }: Parameters<Parameters<typeof scenario>[2]>[0]): Promise<void> {
   await until("the others have a leader", () => stage.cluster.ensemble.some(({ mode }) => mode === "leader"));
-  await pass(100); // until those whose server is gone have noticed
+  await pass(100); // lets the clients of the failed server notice the failure
   await until("all have a server again", () =>
     IDS.every((id) => sessionOf(stage, id).zookeeper?.state === "connected"),
   );
@@ -193,7 +199,7 @@ describe("an ensemble", () => {
   scenario("that is dead altogether takes no records with it, and brokers find it again", CAST, async (on) => {
     await on.produce("a");
     on.powerLoss(...ENSEMBLE);
-    await on.produce("b"); // whoever is in sync still is
+    await on.produce("b"); // the ISR is unchanged, so writes continue
     await on.pass(10_000);
     on.start(...ENSEMBLE);
     await on.until("all serve", () => IDS.every(on.isServing));

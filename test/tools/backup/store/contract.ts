@@ -1,14 +1,14 @@
-/** What every Store promises. directory-store.e2e.test.ts runs it on a folder, and test/harness/foreign/s3 on real servers. */
+/** The contract of every Store. directory-store.e2e.test.ts and test/harness/foreign/s3 run it. */
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Store } from "../../../../src/tools/backup/store/store.js";
 import { drawsFrom } from "../../../draws.js";
 
 export const MIB = 1024 * 1024;
-/** The smallest that S3 allows. */
+/** The smallest part size that S3 allows. */
 export const PART_BYTES = 5 * MIB;
 
-/** The same for the same arguments, and without a period. */
+/** Deterministic pseudo-random bytes without a repeating pattern. */
 export const bytesOf = (length: number, seed = 0): Buffer =>
   createHash("shake128", { outputLength: length }).update(String(seed)).digest();
 
@@ -16,7 +16,7 @@ export const bytesOf = (length: number, seed = 0): Buffer =>
 export const digest = (bytes: Uint8Array | null): string | null =>
   bytes && `${bytes.length} bytes, ${createHash("sha1").update(bytes).digest("hex")}`;
 
-/** In one buffer, which each chunk overwrites. */
+/** Yields the bytes in chunks that all reuse one buffer. */
 export async function* inChunks(bytes: Buffer, chunkBytes = 700_001): AsyncIterable<Uint8Array> {
   const buffer = Buffer.alloc(chunkBytes);
   for (let position = 0; position < bytes.length; position += chunkBytes)
@@ -39,7 +39,7 @@ const ODD_KEYS = [
 
 /** @param open a store that is empty */
 export function storeContract(open: () => Store): void {
-  test("a new store has nothing, and removing from it is no error", async () => {
+  test("a new store is empty, and removing from it is not an error", async () => {
     const store = open();
     expect(await store.list("")).toEqual([]);
     expect(await store.list("a/b")).toEqual([]);
@@ -50,7 +50,7 @@ export function storeContract(open: () => Store): void {
     expect(await store.removeUnfinished(Infinity, () => true)).toBe(0);
   });
 
-  test("objects come back as they were put, as bytes and as streams, of sizes around that of a part", async () => {
+  test("objects are read back unchanged, as bytes and as streams, at sizes around the part size", async () => {
     const store = open();
     for (const size of [0, 1, 300_000, PART_BYTES, PART_BYTES + 1, 2 * PART_BYTES, 2 * PART_BYTES + 1]) {
       const bytes = bytesOf(size, size);
@@ -61,7 +61,7 @@ export function storeContract(open: () => Store): void {
     }
   });
 
-  test("a range gives what lies in it, and nothing beyond the end", async () => {
+  test("a range read returns the bytes in the range, and nothing beyond the end", async () => {
     const store = open();
     const draw = drawsFrom(1);
     for (const bytes of [bytesOf(0), bytesOf(1), bytesOf(2 * MIB)]) {
@@ -75,7 +75,7 @@ export function storeContract(open: () => Store): void {
     }
   });
 
-  test("a stream that fails leaves the old object and nothing else, and its error is passed on", async () => {
+  test("a failing stream leaves only the old object, and its error is propagated", async () => {
     const store = open();
     await store.put("a", bytesOf(10));
     const error = new Error("the source has failed");
@@ -119,7 +119,7 @@ export function storeContract(open: () => Store): void {
     }
   });
 
-  test("odd keys are written, listed, read and removed", async () => {
+  test("unusual keys can be written, listed, read and removed", async () => {
     const store = open();
     for (const key of ODD_KEYS) await store.put(key, Buffer.from(key));
     expect(await keysOf(store)).toEqual(ODD_KEYS.toSorted());
@@ -131,7 +131,7 @@ export function storeContract(open: () => Store): void {
     expect(await keysOf(store)).toEqual([]);
   });
 
-  test("keys that could lead elsewhere, or that no store can hold, are refused", async () => {
+  test("keys that could escape the store, or that no store can hold, are rejected", async () => {
     const store = open();
     const tooLong = ["n".repeat(256), "n/".repeat(512) + "n"];
     for (const key of ["", "/a", "a/", "a//b", ".", "../a", "a/../b", "a\\b", "a\nb", "a\0", "\ud800", ...tooLong])
@@ -140,7 +140,7 @@ export function storeContract(open: () => Store): void {
     await expect(store.list("../")).rejects.toMatchObject({ code: "bad-key" });
   });
 
-  test("of puts to one key at once, one wins whole", async () => {
+  test("among concurrent puts to one key, exactly one wins completely", async () => {
     const store = open();
     const contents = [1, 2, 3, 4].map((seed) => bytesOf(MIB, seed));
     await Promise.all(contents.map((bytes) => store.put("a", inChunks(bytes, 50_000))));

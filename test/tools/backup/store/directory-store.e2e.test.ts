@@ -7,7 +7,7 @@ import { DirectoryStore } from "../../../../src/tools/backup/store/directory-sto
 import { openStore } from "../../../../src/tools/backup/store/open.js";
 import { bytesOf, digest, keysOf, MIB, storeContract } from "./contract.js";
 
-/** Syncs and renames, in their order. */
+/** Records the syncs and renames in call order. */
 const calls = vi.hoisted((): string[] => []);
 const paths = vi.hoisted(() => new Map<number, string>());
 vi.mock("node:fs", async (original) => {
@@ -31,10 +31,10 @@ afterAll(() => fs.rmSync(work, { recursive: true }));
 let count = 0;
 const open = () => new DirectoryStore(join(work, String(count++), "backups"));
 
-describe("a store in a folder", () => {
+describe("a store in a local directory", () => {
   storeContract(open);
 
-  test("only the owner can read its files and folders", async () => {
+  test("only the owner can read its files and directories", async () => {
     const store = open();
     await store.put("a/b", bytesOf(1));
     expect(["", "a", "a/b"].map((path) => fs.statSync(join(store.location, path)).mode & 0o777)).toEqual([
@@ -42,7 +42,7 @@ describe("a store in a folder", () => {
     ]);
   });
 
-  test("a file is synced before it gets its name, and then each folder that leads to it", async () => {
+  test("a file is synced before it is renamed, and each parent directory afterwards", async () => {
     const store = new DirectoryStore(join(work, "new/root"));
     calls.length = 0;
     await store.put("a/b", bytesOf(1));
@@ -53,7 +53,7 @@ describe("a store in a folder", () => {
     ]);
   });
 
-  test("what a killed writer left is removed once it is old, and empty folders with it", async () => {
+  test("old leftovers of a killed writer are removed, together with empty directories", async () => {
     const store = open();
     await store.put("kept", bytesOf(1));
     fs.mkdirSync(join(store.location, "a"));
@@ -63,7 +63,7 @@ describe("a store in a folder", () => {
     expect(fs.readdirSync(store.location)).toEqual(["kept"]);
   });
 
-  test("puts succeed while removals take their empty folder away", async () => {
+  test("puts succeed while concurrent removals delete their empty directory", async () => {
     const store = open();
     const churn = async (key: string) => {
       for (let i = 0; i < 20; i++) await store.put(key, bytesOf(1)).then(() => store.remove(key));
@@ -72,14 +72,14 @@ describe("a store in a folder", () => {
     expect(await keysOf(store)).toEqual([]);
   });
 
-  test("a file in place of the folder is named as the cause, and is no empty store", async () => {
+  test("a file in place of the directory is reported as the cause, not treated as an empty store", async () => {
     const store = new DirectoryStore(join(work, "file"));
     fs.writeFileSync(store.location, "");
     for (const call of [() => store.put("a", bytesOf(1)), () => store.get("a"), () => store.list("")])
       await expect(call()).rejects.toThrow(/^cannot \w+ .*file\/a?: a component of the path is a file/);
   });
 
-  test("a full disk is named as the cause, and the old object stays", async ({ skip }) => {
+  test("a full disk is reported as the cause, and the old object is kept", async ({ skip }) => {
     const store = open();
     fs.mkdirSync(store.location, { recursive: true });
     try {
@@ -98,7 +98,7 @@ describe("a store in a folder", () => {
   });
 
   test.each(["", "s3:/bucket", "s3:bucket", "s3//bucket", "s3a://bucket", "gs://bucket", "https://127.0.0.1/bucket"])(
-    "%j is not taken for a folder",
+    "%j is not mistaken for a directory",
     (location) => expect(openStore(location)).rejects.toThrow("a directory or s3://bucket/prefix"),
   );
 });

@@ -18,7 +18,7 @@ const error = (status: number, code: string): Reply => [status, `<Error><Code>${
 
 export async function memoryBucket({ isWriteOnce = false, isVersioned = false, wallMs = Date.now } = {}) {
   const objects = new Map<string, Stored>();
-  /** The keys of unfinished uploads, all of them old. */
+  /** The keys of unfinished multipart uploads, which are all reported as old. */
   const uploads = new Set<string>();
   const asked: string[] = [];
   const reply = ({ method, url = "" }: IncomingMessage, body: Buffer): Reply => {
@@ -64,9 +64,9 @@ export async function memoryBucket({ isWriteOnce = false, isVersioned = false, w
     asked,
     keys,
     s3Endpoint,
-    /** As each command does. */
+    /** Opens a new store, as each command does. */
     open: () => openBucket("s3://shop", { s3Endpoint }, keys, { wallMs }),
-    /** As a lifecycle rule does. */
+    /** Changes the storage class of objects, as a lifecycle rule does. */
     move(prefix: string, storageClass: string, isArchived = true) {
       for (const [key, one] of objects) if (key.startsWith(prefix)) Object.assign(one, { storageClass, isArchived });
     },

@@ -1,4 +1,7 @@
-/** Responses that a healthy server does not give, from a scripted one on loopback. test/harness/foreign/s3 has real servers. */
+/**
+ * Responses that a healthy server never sends, from a scripted server on loopback. test/harness/foreign/s3 tests real
+ * servers.
+ */
 import { once } from "node:events";
 import * as fs from "node:fs";
 import * as http from "node:http";
@@ -62,7 +65,7 @@ function saved(text: string): string {
   return join(folder, "file");
 }
 
-test("a server that is overloaded is tried for about a minute, and the user is told meanwhile", async () => {
+test("an overloaded server is retried for about a minute, and the user is informed meanwhile", async () => {
   const { open, asked, pauses, notes } = await serve(() => [503, error("SlowDown", "Reduce your rate.")]);
   await expect(open().put("a", bytesOf(1))).rejects.toThrow(
     "cannot write s3://shop/p/a: SlowDown: Reduce your rate (tried 10 times)",
@@ -72,7 +75,7 @@ test("a server that is overloaded is tried for about a minute, and the user is t
   expect(notes).toEqual([expect.stringContaining("trying again: SlowDown")]);
 });
 
-test("a closed port is given up soon, unless the server was there before", async () => {
+test("a closed port fails quickly, unless the server was reachable before", async () => {
   const { open, server } = await serve(() => [200, page()]);
   const known = open();
   await known.list("");
@@ -89,10 +92,10 @@ test.each<[Reply, RegExp]>([
   [[507, error("XMinioStorageFull")], /the object store is full/],
   [[400, error("InvalidArgument", "the-token or\nthe-secret is wrong")], /InvalidArgument: … or … is wrong$/],
   [[404, "<html>Not found</html>"], /did not send a valid S3 response \(HTTP status 404\)/],
-])("%j is final, and explained", async (reply, reason) => {
+])("%j is not retried, and is explained", async (reply, reason) => {
   const { open, asked } = await serve(() => reply);
   await expect(open().put("a", bytesOf(1))).rejects.toThrow(reason);
-  // After a refusal it looks whether the bucket has these bytes already.
+  // After a rejected PUT, the store checks whether the bucket already has these bytes.
   expect(asked.map(({ line }) => line)).toEqual(["PUT /shop/p/a", ...(reply[0] === 403 ? ["GET /shop/p/a"] : [])]);
 });
 
@@ -101,7 +104,7 @@ test("a secret that is part of an error's code does not change its meaning", asy
   expect(await open({ ...KEYS, AWS_SECRET_ACCESS_KEY: "Key" }).get("a")).toBeNull();
 });
 
-test("a web page is no stored object, no empty list and no missing key", async () => {
+test("a web page is not mistaken for a stored object, an empty list or a missing key", async () => {
   const store = (await serve(() => [200, "<html>Log in</html>"])).open();
   const gone = (await serve(() => [404, "<html>Not found</html>"])).open();
   for (const call of [
@@ -113,7 +116,7 @@ test("a web page is no stored object, no empty list and no missing key", async (
     await expect(call()).rejects.toThrow("did not send a valid S3 response");
 });
 
-test("a list goes on over empty and half pages, and leaves out the markers of folders", async () => {
+test("a listing continues past empty and truncated pages, and omits directory markers", async () => {
   const more = (token: string) =>
     `<IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
   const item = (key: string) => `<Contents><Key>${key}</Key><Size>1</Size></Contents>`;
@@ -129,7 +132,7 @@ test("a list goes on over empty and half pages, and leaves out the markers of fo
     await expect((await serve(() => [200, page(more(token))])).open().list("")).rejects.toThrow("next page");
 });
 
-test("a server that ignores ranges is not believed", async () => {
+test("a response from a server that ignores ranges is rejected", async () => {
   const store = (await serve(() => [200, "abcdef", ETAG])).open();
   expect(await store.get("a", { start: 0, end: 2 })).toEqual(Buffer.from("ab"));
   await expect(store.get("a", { start: 2, end: 4 })).rejects.toThrow("it ignores the Range header");
@@ -146,7 +149,7 @@ test.each<[string, readonly Reply[], string | null]>([
   ],
   ["a refusal after status 200", [[200, error("InvalidPart")]], "InvalidPart"],
   ["an upload that is gone, and an older object", [[404, error("NoSuchUpload")]], "NoSuchUpload"],
-])("joining parts: %s", async (_, replies, failure) => {
+])("completing a multipart upload: %s", async (_, replies, failure) => {
   const left = [...replies];
   const { open, asked } = await serve(({ line }) => {
     if (line.endsWith("?uploads="))
@@ -207,7 +210,7 @@ test("a web identity token is exchanged once, and read again before its keys exp
   await Promise.all([store.list(""), store.list("")]);
   fs.writeFileSync(file, "revoked-token");
   nowMs += 1_900_000;
-  await store.list(""); // the renewal fails, and the keys are still good
+  await store.list(""); // the renewal fails, but the keys are still valid
   await store.list("");
   fs.writeFileSync(file, "second");
   nowMs += 30_000;
@@ -237,7 +240,7 @@ test.each([
   [403, error("AccessDenied")],
   [200, page()],
 ])(
-  "a token that has gone to S3 is answered with %i, and the user is told the variable for STS",
+  "if a token sent to S3 instead of STS gets status %i, the error names the STS endpoint variable",
   async (status, body) => {
     const { open } = await serve(() => [status, body]);
     const store = open({ AWS_WEB_IDENTITY_TOKEN_FILE: saved("a-token"), AWS_ROLE_ARN: "arn:r" });
@@ -245,7 +248,7 @@ test.each([
   },
 );
 
-test("over TLS the server's authority must be trusted, and its name must match", async () => {
+test("over TLS the server's CA must be trusted, and its name must match", async () => {
   const authority = Authority.create();
   const listAt = async (addresses: string[], environment: Environment) => {
     const { key, chain } = authority.issue({ addresses });

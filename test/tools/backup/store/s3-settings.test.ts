@@ -1,4 +1,7 @@
-/** From options, variables and files to a target and credentials. Nothing here connects anywhere. */
+/**
+ * Resolves the target and the credentials from options, environment variables and files. These tests open no
+ * connections.
+ */
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,7 +38,7 @@ test("the signature is that of the example in S3's reference", () => {
 });
 
 test("a file that cannot be read counts as absent, unless a variable names it", () => {
-  // Root reads any file, so these are folders.
+  // Root can read any file, so directories stand in for unreadable files.
   const closed = home({});
   const [config = "", credentials] = ["config", "credentials"].map((name) => join(closed.HOME ?? "", ".aws", name));
   for (const path of [config, credentials]) fs.mkdirSync(path ?? "");
@@ -104,13 +107,13 @@ describe("the target", () => {
     ["s3://shop", { s3Endpoint: "" }, /must be a URL/],
     ["s3://shop", { s3Region: "EU (Ireland)" }, /is not a region/],
     ["s3://shop", { s3Addressing: "virtual" }, /--s3-addressing path/],
-  ])("%s with %j is refused, and no secret is repeated", (location, options, reason) => {
+  ])("%s with %j is rejected without echoing a secret", (location, options, reason) => {
     const open = () => target(location, { s3Endpoint: LOCAL, ...options });
     expect(open).toThrow(reason);
     expect(open).not.toThrow(/SECRET(?!_)/);
   });
 
-  test("a file of authorities that has none stops the command", () => {
+  test("a CA file without certificates stops the command", () => {
     const authorities = (s3Ca: string) => () => authoritiesOf({ s3Ca }, {}, readProfile({}, undefined));
     expect(authorities(join(work, "none.pem"))).toThrow(/--s3-ca: file .* does not exist/);
     fs.writeFileSync(join(work, "empty.pem"), "");

@@ -1,4 +1,4 @@
-/** Metadata folders in memory: those that real Kafkas wrote (record-fixture.mjs), and made-up ones. */
+/** In-memory metadata directories: some written by real Kafka clusters (record-fixture.mjs), and some synthetic. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -9,13 +9,13 @@ import { readKraft } from "../../../../src/tools/takeover/kraft/read-kraft.js";
 import { METADATA_DIRECTORY } from "../../../../src/tools/takeover/logs/kafka-directory.js";
 import { DiskView, MemoryDisk } from "../../../broker/log/memory-disk.js";
 
-/** By their paths below Kafka's folder. */
+/** File contents, keyed by path relative to Kafka's log directory. */
 export type Files = Readonly<Record<string, Uint8Array>>;
 
 export interface Fixture {
   readonly name: string;
   readonly files: Files;
-  /** The records of the newest snapshot, by Kafka's dump tool. */
+  /** The records of the newest snapshot, as printed by Kafka's dump tool. */
   readonly dump: readonly { readonly type: string; readonly data: Readonly<Record<string, unknown>> }[];
   /** What Kafka's Java client read. */
   readonly read: readonly (readonly [section: string, name: string, value: string])[];

@@ -1,4 +1,4 @@
-/** The reader against made-up metadata: what the recorded folders do not have. */
+/** Tests the reader with synthetic metadata, for cases that the recorded directories do not cover. */
 import { expect, test, vi } from "vitest";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
@@ -93,14 +93,14 @@ test.each([
   expect((await read(logOf(topic("a"), topic("b"), changes))).topics[0]?.partitions).toMatchObject([partition]),
 );
 
-test("only a transaction that has ended counts, also across a change of leader", async () => {
+test("only a completed transaction counts, even across a leader change", async () => {
   const aborted = [[BEGIN], topic("b"), { control: "leader-change" }, [ABORT]] as const;
   const files = logOf([BEGIN], topic("a"), [END], ...aborted, topic("c"), [BEGIN], topic("d"));
   expect(await topicsIn(files)).toEqual(["a", "c"]);
   expect((await read(files)).rank).toEqual([2, 15n]);
 });
 
-test("what is removed is gone, and a topic takes its settings with it", async () => {
+test("removed entries disappear, and deleting a topic removes its settings", async () => {
   const quota = (remove: boolean, ...types: readonly string[]) =>
     record(14, kraft.ClientQuotaRecord, {
       entity: types.map((entityType) => ({ entityType, entityName: null })),
@@ -134,7 +134,7 @@ test("what is removed is gone, and a topic takes its settings with it", async ()
   });
 });
 
-test("tokens, and what nobody could use, are named in notes", async () => {
+test("tokens and unusable entries are reported in notes", async () => {
   const token = (tokenId: string) => record(10, kraft.DelegationTokenRecord, { tokenId });
   const quota = record(14, kraft.ClientQuotaRecord, {
     entity: [{ entityType: "ip", entityName: "db.example" }],
@@ -223,14 +223,14 @@ test.each<readonly [string, Files, string, RegExp]>([
     "metadata-damaged",
     /is incomplete/,
   ],
-])("%s is refused", async (_, files, code, message) =>
+])("%s is rejected", async (_, files, code, message) =>
   expect((await read(files)).refusals).toEqual([{ code, message: expect.stringMatching(message) as string }]),
 );
 
-test("a snapshot takes the place of what is before it, whatever the log has there", async () => {
+test("a snapshot replaces everything before it, whatever the log contains there", async () => {
   const newest = { [checkpoint(4, 2)]: snapshot([level(), ...topic("s")]), [`${checkpoint(9, 2)}.part`]: Buffer.of(1) };
   const log = batches([[level()], [NO_OP], [...topic("a"), ...topic("b")], topic("c")], { epoch: 2 });
-  expect(await topicsIn({ ...newest, [segment(0)]: log })).toEqual(["b", "c", "s"]); // it ends inside a batch
+  expect(await topicsIn({ ...newest, [segment(0)]: log })).toEqual(["b", "c", "s"]); // the snapshot ends inside a batch
   expect(await topicsIn({ ...newest, [segment(0)]: Buffer.from(log).fill(7, 30, 40) })).toEqual(["b", "c", "s"]);
   const split = {
     [segment(0)]: Buffer.of(1),
@@ -257,7 +257,7 @@ test.each(["bootstrap.checkpoint", checkpoint(0, 0)])(
   },
 );
 
-test("the last voters count, at the controllers' listener", async () => {
+test("the latest voter set is used, with the addresses of the controller listener", async () => {
   const endpoints = [
     { name: "OTHER", host: "o", port: 1 },
     { name: "CONTROLLER", host: "c", port: 2 },
@@ -274,7 +274,7 @@ test("the last voters count, at the controllers' listener", async () => {
   ]);
 });
 
-test("a long log is read in pieces, and a batch that is larger than one whole", async () => {
+test("a long log is read in chunks, and a batch that is larger than a chunk is read whole", async () => {
   const large = Array.from({ length: 50 }, (_, i) => config(32, `g${i}`, "x".repeat(30_000)));
   const disk = diskOf(logOf(large, large.slice(0, 20), large.slice(0, 20), large.slice(0, 20), topic("a")));
   const open = disk.open.bind(disk);
@@ -294,7 +294,7 @@ test("a long log is read in pieces, and a batch that is larger than one whole", 
   expect(Math.max(...pieces)).toBeLessThan(1_600_000);
 });
 
-test("a first image with users gets one secret for the salts of unknown ones, beside the default quotas", async () => {
+test("a first image with users gets one secret for the salts of unknown users, next to default quotas", async () => {
   const random = { bytes: (count: number) => Buffer.alloc(count, 1) };
   const defaults = { type: "user", name: "", values: { producer_byte_rate: "5" } } as const;
   expect(withSaltSecret([defaults], random)).toEqual([defaults]);

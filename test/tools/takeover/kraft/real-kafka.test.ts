@@ -1,4 +1,4 @@
-/** The reader against folders of real Kafkas: whole, cut anywhere, and with flipped bits. */
+/** Tests the reader with directories from real Kafka clusters: intact, truncated at any byte, and with flipped bits. */
 import { describe, expect, test } from "vitest";
 import { baseOffsetAt, lastOffsetAt, splitBatches } from "../../../../src/protocol/records/batch.js";
 import { credentialOf, readCredential, saltPassword } from "../../../../src/protocol/security/scram.js";
@@ -27,7 +27,7 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
   const { spans } = splitBatches(log);
   const snapshots = snapshotsAmong(Object.keys(files).map((path) => path.replace(/.*\//, "")));
   const bare = without(files, /\d\.(checkpoint|snapshot)$/);
-  /** Only the log, up to an offset. */
+  /** Returns only the log files, up to an offset. */
   const upTo = (end: number): Files => {
     const next = spans.find(({ position }) => baseOffsetAt(log, position) >= end);
     return { ...bare, [segment(0)]: log.subarray(0, next?.position) };
@@ -35,9 +35,9 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
   const section = (wanted: string) =>
     seen.flatMap(([of, key, value]) => (of === wanted ? [[key, value] as const] : []));
 
-  // No client has read the folder that was recorded after a restart.
+  // No client has read the directory that was recorded after a restart.
   if (seen.length > 0)
-    test("has what Kafka's client read", async () => {
+    test("matches what Kafka's client read", async () => {
       const cluster = await read(files);
       expect(cluster).toMatchObject({ clusterId: section("cluster id")[0]?.[1], refusals: [], notes: [] });
       expect(cluster.version).toBe(/\d\.\d+/.exec(name)?.[0]);
@@ -102,7 +102,7 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
     expect(Number(nextProducerId)).toBe(dumped("PRODUCER_IDS_RECORD")[0]?.["nextProducerId"] ?? 0);
   });
 
-  test("each snapshot equals the log before it, and with the rest of the log the whole", async () => {
+  test("each snapshot equals the log before it, and with the rest of the log gives the final state", async () => {
     const whole = stateOf(await read(bare));
     for (const { end, epoch } of snapshots.filter((one) => one.end > 0)) {
       const only = { [checkpoint(end, epoch)]: files[checkpoint(end, epoch)] ?? Buffer.alloc(0) };
@@ -111,7 +111,7 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
     }
   });
 
-  test("a log that is cut at any byte gives the state at the end of its last whole batch", async () => {
+  test("a log that is truncated at any byte gives the state after its last complete batch", async () => {
     const draw = drawsFrom(log.length);
     for (let round = 0; round < 8; round++) {
       const cut = draw(log.length);
@@ -119,7 +119,7 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
       const end = last === undefined ? 0 : lastOffsetAt(log, last.position) + 1;
       const rest = Buffer.alloc(draw(2) * draw(200), 0xff); // the file may be longer than what was written
       const cluster = await read({ ...bare, [segment(0)]: Buffer.concat([log.subarray(0, cut), rest]) });
-      // A real migration's log, cut before its end, is that of a migration under way.
+      // A real migration's log that is truncated before its end looks like a migration in progress.
       const expected = name.includes("migrated") ? [[], ["migration-under-way"]] : [[]];
       expect(expected, `cut at ${cut}`).toContainEqual(cluster.refusals.map(({ code }) => code));
       expect(cluster.rank[1], `cut at ${cut}`).toBe(BigInt(end));
@@ -127,7 +127,7 @@ describe.each(fixtures())("$name", ({ name, files, dump, read: seen }) => {
     }
   });
 
-  test("a flipped bit or a cut snapshot gives the whole state or a refusal; only the last batch may count as torn", async () => {
+  test("a flipped bit or truncated snapshot gives the full state or an error; only the last batch may tear", async () => {
     const draw = drawsFrom(log.length + 1);
     const whole = stateOf(await read(files));
     const lastBatch = spans.at(-1)?.position ?? 0;

@@ -12,7 +12,7 @@ const FILES = {
   [logName(4)]: batches(4, 6),
 };
 
-test("segments below the high watermark are linked, the others are copied with their time", async () => {
+test("segments below the high watermark are linked, and the others are copied with their mtime", async () => {
   const stage = new Stage(FILES);
   await stage.run(async () => stage.world.disk.setModified(`${KAFKA}/${logName(4)}`, 1234));
   expect(await stage.takeOver()).toMatchObject({
@@ -24,7 +24,7 @@ test("segments below the high watermark are linked, the others are copied with t
   expect(entries[1]?.modifiedMs).toBe(1234);
 });
 
-test("on another file system all is copied, and without room for that nothing is", async () => {
+test("on another file system everything is copied, or nothing if there is not enough space", async () => {
   const large = batchAt(0, {}, 100_000);
   const files = { ...stoppedAt(2), [logName(0)]: large };
   const ample = new Stage(files, { volumes: { "/ours": 1_000_000 } });
@@ -35,7 +35,7 @@ test("on another file system all is copied, and without room for that nothing is
   expect(tight.checksums(OURS)).toEqual([]);
 });
 
-test("the survey already knows if there is no room for what must be copied", async () => {
+test("the initial scan detects that there is not enough space for the files to copy", async () => {
   const stage = new Stage({ [logName(0)]: batchAt(0, {}, 100_000) }, { capacityBytes: 350_000 });
   const found = await stage.survey();
   const needs = await stage.run(() => expectedNeeds(stage.world.disk, found, OURS));
@@ -44,7 +44,7 @@ test("the survey already knows if there is no room for what must be copied", asy
   ]);
 });
 
-test("the survey knows which segments cannot be linked, and the estimate counts their copy", async () => {
+test("the initial scan detects which segments cannot be linked, and the estimate counts their copy", async () => {
   const large = batchAt(0, {}, 100_000);
   const stage = new Stage({ ...stoppedAt(2), [logName(0)]: large });
   const found = await stage.survey();
@@ -54,7 +54,7 @@ test("the survey knows which segments cannot be linked, and the estimate counts 
   expect(downtimeNote(found.logs, [needs], true)).toMatch(/clean shutdown: 4 ?s.* read 195.* copy 196/);
 });
 
-test("too few inodes are rejected, and less free space than Kafka's records take is announced", () => {
+test("too few inodes are rejected, and less free space than Kafka's records occupy is reported", () => {
   const GIB = 2 ** 30;
   const needs = { bytes: GIB, files: 30, links: 6, linkedBytes: 48 * GIB, copiedBytes: 0, unlinkableBytes: 0 };
   const check = (freeBytes: number, freeFiles: number) =>
@@ -64,7 +64,7 @@ test("too few inodes are rejected, and less free space than Kafka's records take
   expect(check(50 * GIB - 1, 100)).toEqual({ refusals: [], notes: [expect.stringContaining("takeover finish")] });
 });
 
-test("logs of an earlier topic and of no replica are left out with a note", async () => {
+test("logs of an earlier topic, and logs that belong to no replica, are skipped with a note", async () => {
   const other = {
     "t-0/partition.metadata": encodePartitionMetadata(DIRECTORY_ID),
     "gone-0/00000000000000000000.log": batches(0),
@@ -87,7 +87,7 @@ test.each(["before", "during"])("an append by Kafka %s the build is noticed", as
   expect(stage.checksums(OURS).join()).not.toContain("cleanshutdown");
 });
 
-test("neither a folder in which a node has run nor Kafka's own is built in", async () => {
+test("the build rejects a directory in which a node has run, and Kafka's own directory", async () => {
   const stage = new Stage(FILES);
   await stage.takeOver();
   await stage.open();
@@ -102,7 +102,7 @@ test("neither a folder in which a node has run nor Kafka's own is built in", asy
   expect([stage.checksums(), stage.checksums(OURS)]).toEqual(before);
 });
 
-test("after a crash at any call the folder is whole or not marked as clean, and the next build completes it", async () => {
+test("after any crash the directory is complete or not marked clean, and the next build completes it", async () => {
   const reference = new Stage(FILES);
   await reference.takeOver();
   const whole = reference.checksums(OURS);

@@ -21,7 +21,9 @@ export class KafkaLog {
   readonly #epochs = new LeaderEpochCache();
   readonly #sequences = new Map<bigint, number>();
 
-  /** @param appended the batches in each append. More than one gives the index of a follower before Kafka 4.0.1 */
+  /**
+   * @param appended the number of batches per append. More than one produces the index of a follower before Kafka 4.0.1
+   */
   constructor(private readonly appended = 1) {}
 
   /** Producers from id 10 on are transactional. */

@@ -32,7 +32,7 @@ test.each([0, 1, 2, 4, 6, 7, 8, 10])("a truncation to offset %d, and an append",
   expect(await appendAndCheck(log)).toEqual([0, 2, 4, 6, 8].filter((base) => base + 2 <= to));
 });
 
-test("a truncation to exactly the end of a linked segment, which then takes the next batch", async () => {
+test("a truncation to exactly the end of a linked segment, followed by an append to that segment", async () => {
   const { stage, mark, appendAndCheck } = await takenOver(FILES);
   mark("t-0/compacted", "0");
   const { log } = await stage.open();
@@ -51,7 +51,7 @@ test("a crash at any call of a truncation, and an append", async () => {
   }
 });
 
-test("a truncation that waits for room", async () => {
+test("a truncation that waits for disk space", async () => {
   const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
   const { log } = await stage.open();
   stage.machine.disk.fault({ full: true });
@@ -60,13 +60,13 @@ test("a truncation that waits for room", async () => {
   expect(await appendAndCheck(log)).toEqual([0, 2]);
 });
 
-test("a start that finds a linked segment to be the newest", async () => {
+test("a start at which the newest segment is a linked one", async () => {
   const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
   await stage.run(() => stage.world.disk.unlink(`${OURS}/${logName(10)}`));
   expect(await appendAndCheck((await stage.open()).log)).toEqual([0, 2, 4, 6, 8]);
 });
 
-test("a start that cuts a linked segment", async () => {
+test("a start that truncates a linked segment", async () => {
   const { stage, mark, appendAndCheck } = await takenOver(WITHOUT_GAP);
   await stage.run(() => stage.world.disk.unlink(`${OURS}/${logName(10)}`));
   const file = stage.machine.disk.tree.findFile(`${OURS}/${logName(6)}`);
@@ -85,7 +85,7 @@ test.each([0, 10])("a start that rewrites after a failed sync, with the recovery
   expect(await appendAndCheck((await stage.open()).log)).toEqual([0, 2, 4, 6, 8]);
 });
 
-test.each(["fetched again", "given up"])("damage that is %s", async (how) => {
+test.each(["fetched again", "given up"])("corruption that is %s", async (how) => {
   const damaged = Buffer.concat([batches(0), flipped(batches(2), 70), batches(4)]);
   const { stage, mark, appendAndCheck } = await takenOver({ ...FILES, [logName(0)]: damaged });
   mark("t-0/suspect");

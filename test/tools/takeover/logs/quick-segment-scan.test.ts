@@ -69,7 +69,7 @@ async function served(files: Files, depth: "quick" | "full") {
   return { state, skimmed: found.logs[0]?.segments.filter(({ indexes }) => indexes === "kafka").length ?? 0 };
 }
 
-test("a quick and a full survey give the same log, even if Kafka's derived files are missing or torn", async () => {
+test("a quick and a full scan give the same log, even if Kafka's derived files are missing or torn", async () => {
   let skimmed = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const files = randomFiles(seed);
@@ -148,7 +148,7 @@ test.each<[string, (files: Files) => Files, string]>([
   expect(await stage.run(() => log.findTimestamp(NOW + 3, log.end))).toMatchObject({ offset: 3 });
 });
 
-test("a quick survey shows a missing segment, and rejects a truncated one", async () => {
+test("a quick scan reports a missing segment, and rejects a truncated one", async () => {
   const kafka = new KafkaLog();
   for (let i = 1; i < 30; i++) {
     kafka.send(-1n, 5000);
@@ -161,7 +161,7 @@ test("a quick survey shows a missing segment, and rejects a truncated one", asyn
   expect(await new Stage({ ...files, ...truncated }).refusals()).toEqual(["damaged-log"]);
 });
 
-test("a segment that Kafka compacts after it was listed is not called corrupt", async () => {
+test("a segment that Kafka compacts after it was listed is not reported as corrupt", async () => {
   const stage = new Stage({ ...stoppedAt(6), [logName(0)]: batches(0, 2), [logName(4)]: batches(4) });
   const cleaned = [batches(2)];
   watchReads(stage, (path) => {
@@ -183,7 +183,7 @@ test.each([
     scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
   );
   expect([survey.refusals.map(({ code }) => code), survey.notes]).toEqual([codes, []]);
-  expect(logs[0]?.segments[0]?.file.bytes).toBe(batches(0).length); // it will be linked, not copied
+  expect(logs[0]?.segments[0]?.file.bytes).toBe(batches(0).length); // the segment will be linked, not copied
 });
 
 test("a recreated topic keeps its earlier records, at the leader epoch to which Kafka fell back", async () => {

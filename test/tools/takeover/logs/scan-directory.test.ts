@@ -18,7 +18,7 @@ const ZEROS = Buffer.alloc(5000);
 const joined = (...parts: Uint8Array[]) => Buffer.concat(parts);
 const killedAt = (point: number): Files => ({ "recovery-point-offset-checkpoint": checkpoint(point) });
 
-test("a folder that Kafka 4.3 wrote is read without a finding, and is not changed", async () => {
+test("a directory that Kafka 4.3 wrote is read without a finding, and is not changed", async () => {
   const folders = ["", ...goldenFolders("disk/broker").map((name) => `${name}/`)];
   const names = folders.flatMap((folder) => goldenList(`disk/broker/${folder}`).map((name) => folder + name));
   const files = Object.fromEntries(names.map((name) => [name, goldenFile(`disk/broker/${name}`)]));
@@ -62,7 +62,7 @@ test.each<[string, Files, readonly number[]]>([
   ],
   ["a start beyond the end", { "log-start-offset-checkpoint": checkpoint(9), [logName(0)]: batches(0) }, []],
   ["lines of Windows", { "log-start-offset-checkpoint": "0\r\n1\r\nt 0 2\r\n", [logName(0)]: batches(0, 2) }, [2]],
-])("the log is Kafka's with %s", async (_, files, bases) => {
+])("the log matches Kafka's with %s", async (_, files, bases) => {
   const stage = new Stage(files);
   const { survey } = await stage.takeOver();
   const { log } = await stage.open();
@@ -104,11 +104,11 @@ test.each<[string, Files, string]>([
   ["an unreadable topic id", { "t-0/partition.metadata": "version: 7" }, "unreadable-file"],
   ["no meta.properties", { "meta.properties": null }, "no-owner"],
   ["a journal that was not replayed", { "kontiki-journal": "x" }, "not-recovered"],
-])("%s is refused", async (_, files, code) => {
+])("%s is rejected", async (_, files, code) => {
   expect(await new Stage(files).refusals()).toEqual([code]);
 });
 
-test("folders that Kafka has set aside are left out, unless a future one is the only copy", async () => {
+test("directories that Kafka has set aside are skipped, unless a future replica is the only copy", async () => {
   const aside = (name: string, kind: string) =>
     [`${name}.${"a".repeat(32)}-${kind}/00000000000000000000.log`, batches(0)] as const;
   const stage = new Stage(
@@ -150,7 +150,7 @@ describe("producers", () => {
     expect([log.unstableFrom(offset(5)), log.unstableFrom(log.end)]).toEqual([3, 6]);
   });
 
-  test("Kafka's snapshots know whose batches are deleted and who has expired, the batches know earlier retries", async () => {
+  test("Kafka's snapshots supply deleted and expired producers, and the batches detect earlier retries", async () => {
     const [deleted, expired, first, second] = [
       sent(0, 7n, 0),
       sent(2, 1n, 0, false),
@@ -207,7 +207,7 @@ describe("the records of coordinators", () => {
     ["__consumer_offsets", 3],
     ["__transaction_state", 0],
     ["__transaction_state", 1],
-  ])("an unreadable record of %s with type %d is refused by name, unless it is deleted", async (topic, type) => {
+  ])("an unreadable record of %s with type %d is rejected and named, unless it is deleted", async (topic, type) => {
     expect((await surveyOf(topic, typed(type))).refusals).toEqual([
       { code: "unknown-record", message: expect.stringContaining(`(type ${type}, for g)`) as string },
     ]);

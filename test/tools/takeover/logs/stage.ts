@@ -1,4 +1,4 @@
-/** A folder of Kafka's on a simulated disk, taken over and opened with our log. */
+/** A Kafka log directory on a simulated disk, taken over and opened with Kontiki's log. */
 import { createHash } from "node:crypto";
 import { openLogDirectory } from "../../../../src/broker/log/directory/log-directory.js";
 import { encodePartitionMetadata, segmentName } from "../../../../src/broker/log/files/file-names.js";
@@ -20,7 +20,7 @@ export const DIRECTORY_ID = uuid("5-coZmVdSKiaOL20CqTqqA");
 
 export type Files = { readonly [name: string]: Uint8Array | string | null };
 
-/** Two records. */
+/** A batch of two records. */
 export function batchAt(baseOffset: number, options: BatchOptions = {}, valueBytes = 20): Uint8Array {
   const record = {
     key: Buffer.from("k"),
@@ -40,7 +40,7 @@ export function flipped(bytes: Uint8Array, at: number): Buffer {
   return copy;
 }
 
-/** What an orderly stop leaves beside the segments of t-0. */
+/** The files that a clean shutdown leaves next to the segments of t-0. */
 export const stoppedAt = (end: number): Files => ({
   ".kafka_cleanshutdown": "",
   "recovery-point-offset-checkpoint": checkpoint(end),
@@ -76,7 +76,10 @@ export class Stage {
     return this.sim.drive(work);
   }
 
-  /** Runs `work` up to its `count`th call to the World, and starts anew. @returns whether it has ended before */
+  /**
+   * Runs `work` up to its `count`th call to the World, then crashes and reboots.
+   * @returns whether `work` finished before the crash
+   */
   async crashIn(count: number, how: "kill" | "power", work: () => Promise<unknown>): Promise<boolean> {
     const { world } = this;
     const ended: { error?: unknown }[] = [];
@@ -115,7 +118,7 @@ export class Stage {
     return { into: OURS, nodeId: nodeId(1), directoryId: DIRECTORY_ID, plan };
   }
 
-  /** The power fails right behind it. */
+  /** Runs the takeover, immediately followed by a power loss. */
   async takeOver() {
     const found = await this.survey();
     const built = await this.run(() => buildDirectory(this.world, found, this.options));
@@ -137,7 +140,7 @@ export class Stage {
     });
   }
 
-  /** The names, times and bytes of all files below a folder. */
+  /** The names, times and bytes of all files below a directory. */
   checksums(folder = KAFKA): readonly string[] {
     return this.machine.disk.tree
       .files()

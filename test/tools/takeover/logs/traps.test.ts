@@ -1,4 +1,4 @@
-/** Each would lose or hide records without an error if a node were simply started on Kafka's folder. */
+/** Each trap would silently lose or hide records if a node were simply started on Kafka's log directory. */
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
 import { readSmallFile } from "../../../../src/broker/log/files/small-files.js";
@@ -10,7 +10,7 @@ import { batchAt, batches, checkpoint, DIRECTORY_ID, flipped, logName, OURS, Sta
 
 const INTACT = { clean: true, cutBytes: 0, lostBelowDurable: false, damagedAt: null };
 
-test("trap 4: a log without a topic id gets that of the plan, and is no stray", async () => {
+test("trap 4: a log without a topic id gets the id from the plan, and is not treated as a stray", async () => {
   const stage = new Stage({ ...stoppedAt(4), [logName(0)]: batches(0, 2), "t-0/partition.metadata": null });
   expect((await stage.takeOver()).survey.logs).toMatchObject([{ topicId: null, end: 4 }]);
   const { directory, log } = await stage.open();
@@ -20,7 +20,7 @@ test("trap 4: a log without a topic id gets that of the plan, and is no stray", 
   expect(directory).toMatchObject({ directoryId: DIRECTORY_ID, previousBrokerEpoch: FIRST_BROKER_EPOCH });
 });
 
-test("trap 5: gaps are no damage, even for a start that reads every batch without a recovery point", async () => {
+test("trap 5: gaps are not corruption, even for a start that reads every batch without a recovery point", async () => {
   const segments = { [logName(0)]: "", [logName(10)]: batches(12, 20), [logName(30)]: "", [logName(40)]: batches(44) };
   const stage = new Stage({ ...segments, [logName(50)]: "" });
   expect((await stage.takeOver()).notes).toEqual([expect.stringContaining("offsets are missing")]);
@@ -59,7 +59,7 @@ test.each([
     { ...stoppedAt(4), [logName(0)]: Buffer.concat([oldMessage(0, 0), batches(2)]) },
   ],
   ["at the tail, where they look torn", { [logName(0)]: Buffer.concat([batches(0), oldMessage(2, 1)]) }],
-])("trap 6: messages of format 0 and 1 %s are refused by topic, and nothing is built", async (_, files) => {
+])("trap 6: messages of format 0 and 1 %s are rejected per topic, and nothing is built", async (_, files) => {
   const stage = new Stage(files);
   await expect(stage.takeOver()).rejects.toMatchObject({
     refusals: [{ code: "old-message-format", message: expect.stringContaining("topic t ") as string }],
@@ -84,7 +84,7 @@ test("trap 7: a log that lost its tail is reported as not cleanly stopped, and e
   expect(await stage.run(() => directory.readHighWatermarks())).toEqual(new Map([["t-0", 4]]));
 });
 
-test("trap 7: what Kafka had in the page cache alone survives a power loss after the takeover", async () => {
+test("trap 7: data that Kafka had only in the page cache survives a power loss after the takeover", async () => {
   const stage = new Stage({ "replication-offset-checkpoint": checkpoint(4), [logName(0)]: batches(0) });
   stage.world.disk.open(`/kafka/${logName(0)}`).writeAt(batches(0).length, [batches(2)]);
   expect(await stage.takeOver()).toMatchObject({ copiedBytes: 0 });

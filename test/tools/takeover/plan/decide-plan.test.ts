@@ -24,25 +24,25 @@ import {
 const WIDE = cluster({ topics: [topic("orders", partition([1, 2, 3]))] });
 const BROKER = { roles: { broker: true, controller: false }, wasVoter: false, voters: ids(1, 2, 3) };
 
-describe("the metadata that counts", () => {
-  test("is the voter's with the highest epoch, and then the highest end", () => {
+describe("the authoritative metadata", () => {
+  test("comes from the voter with the highest epoch, and then the highest end offset", () => {
     const newest = cluster({ rank: [4, 90n], nextProducerId: 7000n });
     const plan = planOf(three(cluster(), { 2: { cluster: newest }, 3: { cluster: cluster({ rank: [4, 80n] }) } }));
     expect(plan.nextProducerId).toBe(7000n);
   });
 
-  test("needs a majority of Kafka's voters, and one with an empty disk is none of it", () => {
+  test("needs a majority of Kafka's voters, not counting voters with an empty disk", () => {
     const [one, two] = three(cluster(), { 2: { cluster: null, wasVoter: false } });
     expect(codesOf([one!, two!], { without: ids(3) })).toEqual(["no-majority"]);
     expect(codesOf(three(cluster()).slice(0, 2), { without: ids(3) })).toEqual([]);
   });
 
-  test("is refused where a broker's copy is ahead of all voters', and a broker's may lag", () => {
+  test("is rejected if a broker's copy is ahead of all voters, but a broker's copy may lag", () => {
     const beside = (end: bigint) => codesOf([...three(cluster()), survey(4, cluster({ rank: [3, end] }), BROKER)]);
     expect([beside(99n), beside(100n), beside(101n)]).toEqual([[], [], ["metadata-behind"]]);
   });
 
-  test("brings no further refusals where it cannot be read", () => {
+  test("causes no follow-up errors if it is unreadable", () => {
     const unreadable = cluster({ rank: [-1, -1n], topics: [], refusals: [{ code: "torn", message: "torn" }] });
     expect(codesOf([survey(1, unreadable, { logs: [log("orders")] })])).toEqual(["torn"]);
     expect(codesOf(three(WIDE, { 2: { cluster: unreadable } }))).toEqual(["torn"]);
@@ -66,16 +66,16 @@ describe("the nodes", () => {
     ["other-node", { folders: survey(3, WIDE).folders }],
     ["not-a-broker", { roles: { broker: false, controller: true } }],
     ["not-a-controller", { roles: { broker: true, controller: false } }],
-  ])("are refused with %s", (code, second) => {
+  ])("are rejected with %s", (code, second) => {
     expect(codesOf(three(WIDE, { 2: second }))).toContain(code);
   });
 
-  test("are refused where one comes twice, or comes and is left out", () => {
+  test("are rejected if a node appears twice, or takes part although it is excluded", () => {
     expect(codesOf([...three(WIDE), ...three(WIDE).slice(2)])).toContain("duplicate-node");
     expect(codesOf(three(WIDE), { without: ids(3) })).toEqual(["left-out-but-here"]);
   });
 
-  test("are all stopped by a refusal in one folder, which is not repeated as a missing log", () => {
+  test("all stop on an error in one log directory, which is not reported again as a missing log", () => {
     const folder = { ...survey(2, WIDE).folders[0]!, logs: [], refusals: [{ code: "old-format", message: "old" }] };
     const { plan, rejections: refusals } = decide(three(WIDE, { 2: { folders: [folder] } }));
     expect([plan, refusals]).toEqual([null, [{ code: "old-format", message: "node 2: old" }]]);
@@ -85,7 +85,7 @@ describe("the nodes", () => {
 describe("topics", () => {
   const withoutId = cluster({ origin: "zookeeper", topics: [{ ...topic("orders", partition([1, 2, 3])), id: null }] });
 
-  test("without an id get that of their folders, or else one that never changes", () => {
+  test("without an id get the id in their directories, or else a stable derived id", () => {
     expect(planOf(three(withoutId)).topics[0]?.id).toBe(derivedTopicId(CLUSTER_ID, "orders"));
     expect(derivedTopicId(CLUSTER_ID, "orders")).toMatchInlineSnapshot(`"SK1B__TPnIPUM6_8DA8eYw"`);
     expect(planOf(three(withoutId, { 3: { logs: [log("orders")] } })).topics[0]?.id).toBe(idOf("orders"));
@@ -93,7 +93,7 @@ describe("topics", () => {
     expect(codesOf(three(withoutId, { 2: { logs: other }, 3: { logs: [log("orders")] } }))).toContain("topic-id");
   });
 
-  test("trap 9: a tiered topic is refused by name", () => {
+  test("trap 9: a tiered topic is rejected and named", () => {
     const tiered = (value: string) => [
       survey(1, cluster({ kept: [kept("topic", "orders", { "remote.storage.enable": value })] })),
     ];
@@ -103,7 +103,7 @@ describe("topics", () => {
     expect(codesOf(tiered("false"))).toEqual([]);
   });
 
-  test("are refused while they move, or with more replicas than a row holds", () => {
+  test("are rejected during a reassignment, or with more replicas than a partition row can hold", () => {
     const alone = (row: KafkaPartition) =>
       codesOf([survey(1, cluster({ topics: [topic("orders", row)] }))], { isDryRun: true });
     const wide = (count: number) => partition(Array.from({ length: count }, (_, i) => i + 1));
@@ -112,7 +112,7 @@ describe("topics", () => {
     expect(alone(partition([1, 1]))).toContain("malformed-topic");
   });
 
-  test("that only the disks know are rejected unless the metadata records their deletion", () => {
+  test("that exist only on disk are rejected unless the metadata records their deletion", () => {
     const beside = (...logs: LogInventory[]) => [survey(1, cluster(), { logs: [log("orders"), ...logs] })];
     const empty = cluster({ origin: "zookeeper", topics: [] });
     expect(codesOf([survey(1, empty, { logs: [log("orders")] })])).toEqual(["unknown-logs"]);
@@ -130,7 +130,7 @@ describe("topics", () => {
 describe("replicas that differ", () => {
   type Tail = readonly [lastEpoch: number, end: number] | "no log" | "left out";
 
-  /** @returns the planned ISR, or the refusals' codes */
+  /** @returns the planned ISR, or the error codes */
   function settled(row: Partial<KafkaPartition>, tails: readonly Tail[], stoppedCleanly = false) {
     const of = cluster({ topics: [topic("orders", partition([1, 2, 3], row))] });
     const surveys = tails.flatMap((tail, i) => {
@@ -167,12 +167,12 @@ describe("replicas that differ", () => {
     expect(settled(row, tails, stoppedCleanly)).toEqual(expected);
   });
 
-  test("are refused where a Kontiki knows only the one that has lost records", () => {
+  test("are rejected if a Kontiki cluster's only known candidate has lost records", () => {
     const topics = [topic("orders", partition([1, 2, 3], { isr: [], lastKnownElr: ids(2) }))];
     expect(codesOf(three(cluster({ origin: "kontiki-zookeeper", topics })))).toEqual(["no-candidate"]);
   });
 
-  test("go on above all epochs and producer ids", () => {
+  test("continue above all existing epochs and producer ids", () => {
     const logs = (more: Partial<LogInventory>) => ({ logs: [log("orders", more)] });
     const plan = planOf(
       three(WIDE, {
@@ -205,7 +205,7 @@ describe("the report", () => {
   const logs = [log("orders", { openTransactions }), log("__consumer_offsets", { groups: 17, openTransactions })];
   const surveys = three(of, { 1: { kafka, logs }, 2: { kafka, stoppedCleanly: false }, 3: { kafka } });
 
-  test("of a dry run needs one node alone, and is plain data", () => {
+  test("of a dry run needs only one node, and is plain data", () => {
     const { plan, report } = decide(surveys.slice(0, 1), { isDryRun: true });
     expect([plan, report.refusals]).toEqual([null, []]);
     expect(JSON.parse(JSON.stringify(report))).toEqual(report);
@@ -220,7 +220,7 @@ describe("the report", () => {
     `);
   });
 
-  test("of the real run counts each partition once, and names who has crashed", () => {
+  test("of the real run counts each partition once, and names the nodes that crashed", () => {
     expect(reportLines(decide(surveys).report).slice(0, 2)).toMatchInlineSnapshot(`
       [
         "Apache Kafka 3.6 with ZooKeeper, cluster Nap71s…, 3 brokers, broker 2 not stopped cleanly",

@@ -1,4 +1,6 @@
-/** The first image under the real decisions of a controller, for seeded clusters and any order in which brokers come. */
+/**
+ * Runs the real controller logic on the first metadata image, for seeded clusters and any order of broker registration.
+ */
 import { expect, test } from "vitest";
 import { decideUnregister } from "../../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideConfigs } from "../../../../src/controller/coordination/decide/configs.js";
@@ -35,7 +37,7 @@ function shuffled<T>(items: readonly T[], draws: SeededRandom): T[] {
     .map(({ item }) => item);
 }
 
-/** Broker 5 may be gone. Each partition has a member beside it, and the logs differ in any way. */
+/** Broker 5 may be missing. Each partition has another ISR or ELR member, and the logs differ at random. */
 function drawnPlan(draws: SeededRandom, without: readonly NodeId[]) {
   const rows = Array.from({ length: 12 }, () => {
     const replicas = shuffled(BROKERS, draws).slice(0, 2 + draws.below(3));
@@ -70,7 +72,7 @@ function eachPartition(model: Model, plan: TakeoverPlan, look: (p: PartitionImag
     look(model.image.topic("orders")!.existing(index), planned);
 }
 
-test("only a planned replica with its built disk leads, and as soon as the first of them has come", () => {
+test("only a planned replica with its built disk leads, as soon as the first such replica registers", () => {
   for (let seed = 0; seed < 40; seed++) {
     const draws = SeededRandom.from(seed);
     const without = draws.below(2) === 0 ? ids(5) : [];
@@ -87,7 +89,8 @@ test("only a planned replica with its built disk leads, and as soon as the first
         up.add(id);
       } else {
         const disk = emptied.includes(id) ? 1 : 0;
-        // One that was left out gets in with folders that a takeover has just built, and not with a disk that has run.
+        // An excluded broker can register with directories that a takeover has just built, but not with a disk on which
+        // a node has run.
         if (without.includes(id)) expect(model.register(id, { disk }).ok).toBe(false);
         expect(model.register(id, { disk, previousBrokerEpoch: FIRST_BROKER_EPOCH }).ok).toBe(true);
       }
@@ -109,7 +112,7 @@ test("only a planned replica with its built disk leads, and as soon as the first
   }
 });
 
-test("leaders go back to the replicas that Kafka preferred, once the followers are in sync", () => {
+test("leadership returns to Kafka's preferred replicas once the followers are in sync", () => {
   const plan = drawnPlan(SeededRandom.from(1), []);
   const model = founded(plan, BROKERS);
   model.up(...BROKERS);
@@ -122,7 +125,7 @@ test("leaders go back to the replicas that Kafka preferred, once the followers a
   eachPartition(model, plan, ({ leader }, { replicas }) => expect(leader).toBe(replicas[0]));
 });
 
-test("trap 3: no replica has one of Kafka's reserved directory ids, which would say that its disk has failed", () => {
+test("trap 3: no replica has one of Kafka's reserved directory ids, which would mark its disk as failed", () => {
   const plan = planOf(three(cluster({ topics: [topic("orders", partition([1, 2, 3]))] })).slice(0, 2), {
     without: ids(3),
   });

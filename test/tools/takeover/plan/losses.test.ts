@@ -34,7 +34,7 @@ function segment(base: number, ageMs = 0, fileAgeMs = ageMs) {
   return { base, next: base + 25, bytes: 1000, newestMs: NOW_MS - ageMs, modifiedMs: NOW_MS - fileAgeMs };
 }
 
-/** The names that the errors ask for. It checks that exactly those let the takeover proceed. */
+/** Returns the loss names that the errors require, and checks that exactly these names let the takeover proceed. */
 function lossesOf(surveys: readonly NodeInventory[]): readonly string[] {
   const names = decide(surveys).rejections.flatMap(
     ({ message }) => /--accept-loss (\S+)/.exec(message)?.[1]?.split(",") ?? message,
@@ -96,7 +96,7 @@ describe("a log that is not taken over", () => {
     expect(lossesOf(three(of, { 2: { logs: [leftover] } }))).toEqual(expected);
   });
 
-  test("is known as deleted if the broker's older KRaft log has the topic", () => {
+  test("is recognized as deleted if the broker's older KRaft log has the topic", () => {
     const older = cluster({ rank: [3, 50n], topics: [topic("gone", partition([2]))] });
     const plan = planOf(three(cluster(), { 2: { cluster: older, logs: [log("gone")] } }));
     expect(plan.settledLosses).toEqual(["unknown:gone"]);

@@ -34,7 +34,7 @@ const one = (kafka: Values, node = kafka, more: Partial<KafkaCluster> = {}) => [
 ];
 const storing = (...entries: ConfigEntry[]) => one({}, {}, { kept: entries });
 
-/** As each broker reads it from the first image and its file. */
+/** A setting's effective value on each broker, resolved from the first image and the broker's file. */
 function inForce(surveys: readonly NodeInventory[], name: TopicSettingName): (string | null)[] {
   const random = { bytes: (count: number) => new Uint8Array(count), uuid: () => idOf("incarnation") };
   const image = replay(ClusterImage.empty, firstRecords(planOf(surveys), [], random), 1n);
@@ -60,12 +60,12 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     ["min.insync.replicas", { "min.insync.replicas": "2" }, {}, "2"],
     ["unclean.leader.election.enable", {}, { "unclean.leader.election.enable": "true" }, "false"],
     ["message.timestamp.type", { "log.message.timestamp.type": "LogAppendTime" }, {}, "LogAppendTime"],
-  ])("%s stays Kafka's with %j beside %j", (name, kafka, node, expected) => {
+  ])("%s keeps Kafka's value with %j for Kafka and %j for the node", (name, kafka, node, expected) => {
     expect(inForce(one(kafka, node), name)).toEqual([expected]);
     expect(planOf(one(kafka, node)).notes).toEqual([expect.stringContaining("Kafka's values are preserved")]);
   });
 
-  test("one file for both stores no more than a new cluster has, so the file stays in force", () => {
+  test("with one file for both, no more is stored than in a new cluster, so the file stays in effect", () => {
     const plan = planOf(one({ "log.retention.hours": "-1", "min.insync.replicas": "2" }));
     expect(plan.kept).toEqual([
       kept("broker", "", { "min.insync.replicas": "2", "kontiki.plain.stored.users": "false" }),
@@ -73,7 +73,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     expect(plan.notes).toEqual([]);
   });
 
-  test("brokers keep what each had, but share the lowest min.insync.replicas", () => {
+  test("each broker keeps its own values, but all share the lowest min.insync.replicas", () => {
     const of = { ...WIDE, kept: [kept("broker", "3", { "log.retention.ms": "77", "min.insync.replicas": "3" })] };
     const surveys = three(of, {
       1: { kafka: { "log.retention.hours": "-1", "min.insync.replicas": "2" }, node: {} },
@@ -108,7 +108,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
       { ...AUTHORIZER, "super.users": "User:b" },
     ],
     [AUTHORIZER, { ...AUTHORIZER, "allow.everyone.if.no.acl.found": "true" }],
-  ])("%j beside %j is refused, and the line that it names mends that", (kafka, node) => {
+  ])("%j for Kafka with %j for the node is rejected, and the suggested line fixes that", (kafka, node) => {
     const { rejections: refusals } = decide(one(kafka, node));
     const [, name = "", value = ""] = / add (\S+?)=(\S+)$/.exec(refusals[0]?.message ?? "") ?? [];
     expect(refusals).toHaveLength(1);
@@ -121,7 +121,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     ]);
   });
 
-  test("ACLs need an authorizer, or the word that there was none", () => {
+  test("ACLs need an authorizer, or an explicit statement that Kafka had none", () => {
     const acls = { kept: [kept("acl", "topic/literal/orders", { "allow read * User:alice": "" })] };
     expect(codesOf(one({}, {}, acls))).toEqual(["authorizer"]);
     expect(codesOf(one({}, AUTHORIZER, acls))).toEqual(["authorizer"]);
@@ -148,21 +148,21 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     }
     const NOTHING = "retention deletes nothing that Kafka would have kept";
 
-    test("deletes no old record by a default that nobody has confirmed", () => {
+    test("deletes no old record because of an unconfirmed default", () => {
       expect(aged(30 * DAY_MS, {})[0]).toBe("retention-not-given");
       expect(aged(30 * DAY_MS, { "log.retention.hours": "-1" }, {})).toEqual([NOTHING]);
       expect(aged(30 * DAY_MS, { "log.cleanup.policy": "compact" }, {})).toEqual([NOTHING]);
       expect(aged(30 * DAY_MS, {}, {}, [kept("topic", "orders", { "retention.ms": "-1" })])).toEqual([NOTHING]);
     });
 
-    test("is rejected where the given settings delete what Kafka has long kept", () => {
+    test("is rejected if the given settings would delete records that Kafka has long kept", () => {
       expect(aged(30 * DAY_MS, { "log.retention.hours": "168" })).toEqual([
         "retention",
         expect.stringMatching(/^retention will delete 2 KiB of orders .* different retention settings/),
       ]);
     });
 
-    test("of what has just expired is as in Kafka", () => {
+    test("of recently expired records works as in Kafka", () => {
       expect(aged(7 * DAY_MS + 60_000, {})).toEqual([`${NOTHING}; 2 KiB of orders would expire in Kafka too`]);
     });
   });
@@ -214,12 +214,12 @@ describe("dynamic settings", () => {
     kept("topic", "orders", { "cleanup.policy": "archive" }),
     kept("broker", "", { "message.max.bytes": "-5" }),
     kept("group", "billing", { "share.isolation.level": "some" }),
-  ])("that a $type may not have here are refused", (entry) => {
+  ])("that a $type may not have here are rejected", (entry) => {
     expect(codesOf(storing(entry))).toContain("invalid-setting");
   });
 
   test.each(["plain.sasl.jaas.config", "ssl.truststore.certificates", "ssl.keystore.key"])(
-    "such as %s are refused unseen",
+    "such as %s are rejected whatever their value",
     (key) => {
       const surveys = storing(kept("broker", "1", { [`listener.name.external.${key}`]: "hunter2" }));
       expect(codesOf(surveys)).toEqual(["stored-logins"]);
@@ -230,7 +230,7 @@ describe("dynamic settings", () => {
     { "listener.name.external.ssl.client.auth": "required" },
     { "listener.name.external.ssl.truststore.location": "/etc/kafka/fewer.jks" },
     { "listener.name.external.ssl.keystore.location": "/etc/kafka/renewed.jks" },
-  ])("that decide who is let in have to be in the node's file", (values) => {
+  ])("that control authentication must be in the node's file", (values) => {
     const more = { kept: [kept("broker", "1", values)] };
     expect(codesOf(one({}, {}, more))).toEqual(["setting-differs"]);
     expect(codesOf(one({}, values, more))).toEqual([]);
@@ -241,14 +241,14 @@ describe("dynamic settings", () => {
     expect(codesOf(one({}, { [key]: "/store.jks" }, more))).toEqual([]);
   });
 
-  test("with a password reach neither the plan nor a message, and no static one is surveyed", () => {
+  test("with a password appear in neither the plan nor a message, and static passwords are not collected", () => {
     const secrets = { "listener.name.a.ssl.keystore.password": "hunter2", "ssl.key.password": "hunter2" };
     const plan = planOf(storing(kept("broker", "1", secrets)));
     expect(JSON.stringify([plan.kept, plan.report, comparedSettings(secrets, secrets)])).not.toContain("hunter2");
     expect(plan.notes).toHaveLength(2);
   });
 
-  test("of a Kontiki stay as they are, with its feature level and racks", () => {
+  test("of a Kontiki cluster are kept, with its feature level and racks", () => {
     const own = kept("topic", "orders", { "kontiki.first.new.offset.0": "500" });
     const plan = planOf(
       one({ "broker.rack": "a" }, undefined, { origin: "kontiki-zookeeper", featureLevel: 4, kept: [own] }),

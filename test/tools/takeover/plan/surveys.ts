@@ -1,4 +1,7 @@
-/** Surveys of small clusters, written by what differs from the plain case. */
+/**
+ * Builders for the node surveys (scan results) of small clusters. Tests specify only what differs from the default
+ * case.
+ */
 import { nodeId, type NodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { decidePlan, type PlanOptions } from "../../../../src/tools/takeover/plan/decide-plan.js";
 import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
@@ -65,12 +68,12 @@ export function log(name: string, more: Partial<LogInventory> = {}): LogInventor
 }
 
 export interface NodeOptions extends Partial<NodeInventory> {
-  /** By default one for each of its replicas. */
+  /** Defaults to one log for each of the node's replicas. */
   readonly logs?: readonly LogInventory[];
   readonly stoppedCleanly?: boolean;
   readonly activeMs?: number;
   readonly kafka?: Values;
-  /** By default Kafka's. */
+  /** The node's settings. Defaults to Kafka's settings. */
   readonly node?: Values;
 }
 

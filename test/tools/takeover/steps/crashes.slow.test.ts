@@ -1,4 +1,4 @@
-/** A sample. With KONTIKI_TAKEOVER_CRASHES=all: every call of every node, and many more seeds. */
+/** Runs a sample of crash points. KONTIKI_TAKEOVER_CRASHES=all runs every call of every node, and many more seeds. */
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { initCodecs } from "../../../../src/protocol/records/compression-codecs.js";
@@ -17,8 +17,8 @@ beforeAll(initCodecs);
 
 describe("after a crash the same command continues, and every record is served", { timeout: 3_600_000 }, () => {
   test("one node", () => surviveEach(ONE, [1], some(5)));
-  test("the founder of three", () => surviveEach(THREE, [1], some(2)));
-  test("another of three", () => surviveEach(THREE, [3], some(1)));
+  test("the bootstrapping node of three", () => surviveEach(THREE, [1], some(2)));
+  test("another node of three", () => surviveEach(THREE, [3], some(1)));
 
   test("several nodes, several times", async () => {
     for (const [index, shape] of [THREE, APART].entries()) {
@@ -27,7 +27,8 @@ describe("after a crash the same command continues, and every record is served",
         const draw = drawsFrom(seed);
         const crashesOf = ([node, calls]: readonly [number, number]) =>
           Array.from({ length: draw(4) }, (): Crash => {
-            const call = draw(2) === 0 ? 1 + draw(calls) : calls - draw(100); // much happens around the commit
+            // favors the calls around the commit, where many steps happen
+            const call = draw(2) === 0 ? 1 + draw(calls) : calls - draw(100);
             return { node, call, how: draw(2) === 0 ? "kill" : "power" };
           });
         await survive(shape, counts.flatMap(crashesOf), seed);

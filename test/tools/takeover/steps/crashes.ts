@@ -1,4 +1,4 @@
-/** Takeovers that are interrupted at a call to the World: each step of the disk, each message, each timer. */
+/** Takeovers that are interrupted at a call to the World: any disk operation, message or timer. */
 import { expect } from "vitest";
 import { onStage, type Shape, type TakeoverStage } from "./takeover-stage.js";
 
@@ -22,8 +22,8 @@ export async function countCalls(shape: Shape, seed: number): Promise<ReadonlyMa
 }
 
 /**
- * Each node does what a container does: it runs the takeover until that succeeds, and then starts. A node's crashes
- * come in its successive runs. Its power is lost once more between the takeover and the start.
+ * Each node behaves like a container: it runs the takeover until it succeeds, and then starts. A node's crashes are
+ * applied to its successive runs. It loses power once more between the takeover and the start.
  */
 export function survive(shape: Shape, crashes: readonly Crash[], seed: number): Promise<void> {
   const live = async (stage: TakeoverStage, id: number) => {
@@ -48,7 +48,7 @@ export function survive(shape: Shape, crashes: readonly Crash[], seed: number): 
   });
 }
 
-/** A kill and a loss of power at every call of these nodes, or at `some` calls that are spread evenly. */
+/** Injects a kill and a power loss at every call of these nodes, or at `some` evenly spread calls. */
 export async function surviveEach(shape: Shape, nodes: readonly number[], some = Infinity): Promise<void> {
   const counts = await countCalls(shape, 1);
   for (const node of nodes) {

@@ -8,7 +8,7 @@ beforeAll(initCodecs);
 
 const codesOf = ({ refusals }: TakeoverReport) => refusals.map(({ code }) => code);
 
-test("a partition that a running Kafka creates during the dry run is no sign of old metadata", () =>
+test("a partition that a running Kafka creates during the dry run does not indicate stale metadata", () =>
   onStage(ONE, async (stage) => {
     const [world, setup] = [stage.sim.world("n1"), stage.setup(1)];
     stage.machine(1).disk.replaceFile(`${setup.metadata.from}/.lock`, Buffer.of());
@@ -20,7 +20,7 @@ test("a partition that a running Kafka creates during the dry run is no sign of 
     expect(report.notes).toContainEqual(expect.stringMatching(/not verified.*orders/));
   }));
 
-test("records that expire during a long dry run are no loss", () =>
+test("records that expire during a long dry run do not count as lost", () =>
   onStage(ONE, async (stage) => {
     const [world, setup] = [stage.sim.world("n1"), stage.setup(1)];
     const { "log.retention.hours": _, ...settings } = setup.kafkaSettings;

@@ -38,7 +38,7 @@ test("the log of a voter from an earlier takeover is replaced, and not continued
     await stage.expectServed();
   }));
 
-test("a broker that ran in an earlier takeover is refused, since its leader epochs are used again; the advice works", () =>
+test("a broker from an earlier takeover is rejected because leader epochs are reused; the advice works", () =>
   onStage(THREE, async (stage) => {
     await comesBack(stage);
     await stage.until("it is refused", () => stage.lines.some((line) => line.includes("an earlier takeover")));

@@ -1,4 +1,4 @@
-/** The files of a small Kafka with KRaft that was stopped in order, on simulated disks. */
+/** The files of a small KRaft-based Kafka cluster that was shut down cleanly, on simulated disks. */
 import { concatBytes } from "../../../../src/platform/base/bytes.js";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
@@ -16,18 +16,18 @@ const SEGMENT_RECORDS = 2;
 export interface KafkaNode {
   readonly id: number;
   readonly folders: readonly string[];
-  /** By partition. */
+  /** The replicas of each partition. */
   readonly replicas: readonly (readonly number[])[];
-  /** In each partition. */
+  /** The number of records in each partition. */
   readonly records: number;
   readonly clusterId?: string;
-  /** Of a tiered topic, which is refused. */
+  /** Makes the topic tiered, which a takeover rejects. */
   readonly isTiered?: boolean;
 }
 
 export const valueAt = (partition: number, offset: number): string => `record ${offset} of ${partition}`;
 
-/** Called again with more records, it is a Kafka that has run again. */
+/** Calling this again with more records simulates that Kafka has run again. */
 export function writeKafka({ disk, clock }: Machine, node: KafkaNode): void {
   const { id, folders, replicas, records, clusterId = CLUSTER_ID } = node;
   const write = (path: string, content: string | Uint8Array) => disk.replaceFile(path, Buffer.from(content));

@@ -13,7 +13,7 @@ beforeAll(initCodecs);
 const OTHER_CLUSTER = "AnotherKafkaClusterIdA";
 const has = (stage: TakeoverStage, id: number, name: string) => stage.ownPaths(id).some((path) => path.endsWith(name));
 
-/** Nodes 1 and 2 have built and wait for node 3, which has died with the plan on its disk. */
+/** Nodes 1 and 2 have built their directories and wait for node 3, which died with the plan on its disk. */
 async function stallAfterBuild(stage: TakeoverStage): Promise<readonly [Run, Run]> {
   const [first, second] = [stage.run(1), stage.run(2), stage.run(3)];
   await stage.until("node 3 has the plan", () => has(stage, 3, "takeover-plan"));
@@ -23,7 +23,7 @@ async function stallAfterBuild(stage: TakeoverStage): Promise<readonly [Run, Run
   return [first, second];
 }
 
-/** Node 2 dies before it hears that the cluster is founded. */
+/** Node 2 dies before it learns that the cluster is bootstrapped. */
 async function missTheEnd(stage: TakeoverStage): Promise<void> {
   const runs = stage.ids.map((id) => stage.run(id));
   await stage.until("the founder commits", () => has(stage, 1, "quorum/log/vote"));
@@ -51,7 +51,7 @@ describe("a takeover", () => {
     }),
   );
 
-  test("notes where Kafka's logs ended", () =>
+  test("records where Kafka's logs ended", () =>
     onStage(ONE, async (stage) => {
       await stage.takeOver();
       expect(await readEnds(stage.sim.world("n1").disk, "/data/kafka0/kontiki")).toMatchObject(
@@ -59,7 +59,7 @@ describe("a takeover", () => {
       );
     }));
 
-  test("lets no voter lead before the founder has started", () =>
+  test("lets no voter lead before the bootstrapping node has started", () =>
     onStage(THREE, async (stage) => {
       await stage.takeOver();
       stage.start(2, 3);
@@ -70,7 +70,7 @@ describe("a takeover", () => {
       await stage.expectServed();
     }));
 
-  test("names who is awaited, and writes nothing until then", () =>
+  test("names the nodes that it waits for, and writes nothing until they join", () =>
     onStage(APART, async (stage) => {
       const early = stage.run(4);
       await stage.until("it waits for the founder", () => early.said.includes("node 1 at n1:9093"));
@@ -82,7 +82,7 @@ describe("a takeover", () => {
   test.each([
     [1, 2],
     [2, 1],
-  ])("on node %i says that Kafka still runs on node %i", (id, other) =>
+  ])("on node %i reports that Kafka still runs on node %i", (id, other) =>
     onStage(THREE, async (stage) => {
       await stage.sim
         .world(`n${other}`)
@@ -93,7 +93,7 @@ describe("a takeover", () => {
     }),
   );
 
-  test("fetches a replica again that lacks a segment", () =>
+  test("refetches a replica that lacks a segment", () =>
     onStage(THREE, async (stage) => {
       await stage.removeKafkaFile(1, "orders-0/00000000000000000000.log");
       await stage.takeOver();
@@ -102,7 +102,7 @@ describe("a takeover", () => {
       await stage.expectServed();
     }));
 
-  test("sends no survey to whatever else has the founder's address", () =>
+  test("sends no survey to an unrelated service at the bootstrapping node's address", () =>
     onStage(THREE, async (stage) => {
       const heard: string[] = [];
       const listen = async (line: TakeoverConnection, greeting: Partial<Greeting>) => {
@@ -123,13 +123,13 @@ describe("a takeover", () => {
       expect(heard).toEqual(["nothing", "refused", "refused", "survey"]);
     }));
 
-  test("asks for voters where a broker has assumed that it is alone", () =>
+  test("asks for the voters if a broker has assumed that it is alone", () =>
     onStage(THREE, async (stage) => {
       const setup = { ...stage.setup(1), voters: stage.setup(1).voters.slice(0, 1), isQuorumAssumed: true } as const;
       await expect(takeOver(stage.sim.world("n1"), setup, stage.options(1))).rejects.toThrow("--voters id@host:port");
     }));
 
-  test("does not take its own listener for one of Kafka's that had this port", () =>
+  test("does not mistake its own listener for a Kafka listener that used the same port", () =>
     onStage(THREE, (stage) => {
       const setup = { ...stage.setup(1), kafkaSettings: { listeners: "PLANE://:9093,CLIENT://:19093" } };
       expect(withoutControllerListeners(setup).kafkaSettings).toEqual({ listeners: "CLIENT://:19093" });
@@ -147,7 +147,7 @@ describe("a takeover", () => {
     }));
 });
 
-describe("one refusal stops all nodes before anything is written", () => {
+describe("one error stops all nodes before anything is written", () => {
   const cases: readonly [string, (stage: TakeoverStage) => Run][] = [
     ["tiered-topic", (stage) => (stage.writeKafka(3, { isTiered: true }), stage.run(3))],
     ["other-cluster", (stage) => (stage.writeKafka(3, { clusterId: OTHER_CLUSTER }), stage.run(3))],
@@ -182,7 +182,7 @@ describe("one refusal stops all nodes before anything is written", () => {
       expect(stage.ownPaths(1)).toEqual([]);
     }));
 
-  test("a folder that is not mounted", () =>
+  test("a log directory that is not mounted", () =>
     onStage(ONE, async (stage) => {
       await stage.sim.world("n1").disk.removeTree("/data/kafka1");
       expect(await stage.takeOver()).toEqual([["folder-missing"]]);
@@ -191,7 +191,7 @@ describe("one refusal stops all nodes before anything is written", () => {
       expect(stage.ownPaths(1)).toEqual([]);
     }));
 
-  test("our folder has something else, which stays", () =>
+  test("Kontiki's directory has unrelated content, which is kept", () =>
     onStage(ONE, async (stage) => {
       stage.machine(1).disk.replaceFile("/data/kafka1/kontiki/precious", Buffer.from("mine"));
       expect(await stage.takeOver()).toEqual([["folder-not-empty"]]);
@@ -209,7 +209,7 @@ describe("one refusal stops all nodes before anything is written", () => {
 });
 
 describe("an interrupted takeover", () => {
-  test("keeps its plan, and nobody builds twice", () =>
+  test("keeps its plan, and no node builds twice", () =>
     onStage(THREE, async (stage) => {
       await stallAfterBuild(stage);
       const identity = () => stage.machine(2).disk.cached("/data/kafka0/kontiki/meta.properties");
@@ -219,13 +219,13 @@ describe("an interrupted takeover", () => {
       expect([before === null, identity()]).toEqual([false, before]);
     }));
 
-  test("locks its folders against a second one", () =>
+  test("locks its directories against a second takeover", () =>
     onStage(THREE, async (stage) => {
       await stallAfterBuild(stage);
       expect(await stage.results(stage.run(2, { port: null }))).toEqual([["in-use"]]);
     }));
 
-  test("is not completed if Kafka has run on a node that has built", () =>
+  test("is not completed if Kafka has run on a node that has built its directories", () =>
     onStage(THREE, async (stage) => {
       const waiting = await stallAfterBuild(stage);
       stage.writeKafka(2, { records: 4 });
@@ -233,7 +233,7 @@ describe("an interrupted takeover", () => {
       expect(has(stage, 1, "quorum")).toBe(false);
     }));
 
-  test("is decided anew after an undo on one node and a run of Kafka", () =>
+  test("is planned again after an undo on one node and a run of Kafka", () =>
     onStage(THREE, async (stage) => {
       await stallAfterBuild(stage);
       for (const id of stage.ids) stage.machine(id).crash();
@@ -244,7 +244,7 @@ describe("an interrupted takeover", () => {
       await stage.expectServed();
     }));
 
-  test("does not count on a node that has built and then lost its power", () =>
+  test("does not rely on a node that built its directories and then lost power", () =>
     onStage(THREE, async (stage) => {
       const runs = stage.ids.map((id) => stage.run(id));
       await stage.until("node 3 has the plan", () => has(stage, 3, "takeover-plan"));
@@ -259,7 +259,7 @@ describe("an interrupted takeover", () => {
       expect(has(stage, 1, "quorum")).toBe(false);
     }));
 
-  test("is done on a node that has missed the end, once a voter runs", () =>
+  test("completes on a node that missed the final step, once a voter runs", () =>
     onStage(THREE, async (stage) => {
       await missTheEnd(stage);
       const again = stage.run(2);
@@ -272,7 +272,7 @@ describe("an interrupted takeover", () => {
       await stage.expectServed();
     }));
 
-  test("is not done on a node that has missed the end, if Kafka has run there", () =>
+  test("does not complete on a node that missed the final step, if Kafka has run there", () =>
     onStage(THREE, async (stage) => {
       await missTheEnd(stage);
       stage.writeKafka(2, { records: 4 });
@@ -280,13 +280,13 @@ describe("an interrupted takeover", () => {
       expect(await stage.takeOver([2])).toEqual([["kafka-ran"]]);
     }));
 
-  test("goes on without a founder that died as it committed, which may come back", () =>
+  test("continues without a bootstrapping node that died while committing, which may rejoin later", () =>
     onStage(THREE, async (stage) => {
       for (const id of stage.ids) stage.run(id);
       await stage.until("the founder has committed", () => has(stage, 1, "quorum/meta.properties"));
       for (const id of stage.ids) stage.machine(id).crash();
       expect(await stage.takeOver([2, 3], { without: [1] })).toEqual(["taken-over", "taken-over"]);
-      expect(await stage.takeOver([1])).toEqual(["taken-over"]); // it cannot know of the other plan
+      expect(await stage.takeOver([1])).toEqual(["taken-over"]); // node 1 cannot know about the other plan
       stage.start(2, 3);
       await stage.expectServed();
       stage.start(1);
@@ -304,7 +304,7 @@ describe("a node that finds the cluster running", () => {
     await stage.expectServed();
   };
 
-  test("joins if it is new, or has a new volume, also the founder", () =>
+  test("joins if it is new or has a new volume, even if it is the bootstrapping node", () =>
     onStage(THREE, async (stage) => {
       await taken(stage);
       stage.wipe(1);
@@ -315,7 +315,7 @@ describe("a node that finds the cluster running", () => {
       await stage.expectServed();
     }));
 
-  test("needs nothing if it has run as a node of Kontiki", () =>
+  test("needs no takeover if it has already run as a Kontiki node", () =>
     onStage(APART, async (stage) => {
       await taken(stage);
       stage.start(7);
@@ -324,7 +324,7 @@ describe("a node that finds the cluster running", () => {
       expect(await stage.takeOver([7])).toEqual(["nothing"]);
     }));
 
-  test.each([1, 3])("joins with empty folders if it was left out, and votes again: node %i", (gone) =>
+  test.each([1, 3])("joins with empty directories if it was left out, and votes again: node %i", (gone) =>
     onStage(THREE, async (stage) => {
       const others = stage.ids.filter((id) => id !== gone);
       expect(await stage.takeOver(others, { without: [gone] })).toEqual(["taken-over", "taken-over"]);
@@ -340,7 +340,7 @@ describe("a node that finds the cluster running", () => {
     }),
   );
 
-  test("is refused after an undo there, and with the folders of another cluster", () =>
+  test("is rejected after an undo on that node, or with the directories of another cluster", () =>
     onStage(THREE, async (stage) => {
       await taken(stage);
       await stage.undo(1);
@@ -350,7 +350,7 @@ describe("a node that finds the cluster running", () => {
     }));
 });
 
-test("a broker without Kafka's files is refused, and the advice works", () =>
+test("a broker without Kafka's files is rejected, and the advice works", () =>
   onStage(THREE, async (stage) => {
     stage.wipe(3);
     const refused = stage.ids.map((id) => stage.run(id));

@@ -29,7 +29,7 @@ test("messages of any size arrive whole and in order", async () => {
   expect([await far.next(), await far.next()]).toEqual([{ kind: "done", nodeId: 2 }, null]);
 });
 
-test("a message above the limit is refused by its sender, and closes the line of its receiver", async () => {
+test("a message above the limit is rejected by its sender, and makes its receiver close the connection", async () => {
   const [stream, far] = await connect(PART_BYTES);
   expect(() => TakeoverConnection.over(stream, PART_BYTES).send(waiting(PART_BYTES))).toThrow(
     "nodes exchange at most 1 MiB",
@@ -38,7 +38,7 @@ test("a message above the limit is refused by its sender, and closes the line of
   expect(await far.next()).toBeNull();
 });
 
-test.each([[[]], [[2]], [[2, 1, 2, 3, 4, 5]], [[71, 69, 84]]])("the bytes %j close the line", async (bytes) => {
+test.each([[[]], [[2]], [[2, 1, 2, 3, 4, 5]], [[71, 69, 84]]])("the bytes %j close the connection", async (bytes) => {
   const [stream, far] = await connect();
   stream.send(Uint8Array.from(bytes));
   expect(await far.next()).toBeNull();

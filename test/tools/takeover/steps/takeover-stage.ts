@@ -17,10 +17,10 @@ import { CLUSTER_ID, TOPIC, TOPIC_ID, valueAt, writeKafka, type KafkaNode } from
 export interface Shape {
   readonly voters: readonly number[];
   readonly brokers: readonly number[];
-  /** By partition. */
+  /** The replicas of each partition. */
   readonly replicas: readonly (readonly number[])[];
   readonly folders?: number;
-  /** Our folder is beside Kafka's, as with the chart, and not inside it. */
+  /** Kontiki's directory is next to Kafka's, as with the Helm chart, instead of inside it. */
   readonly isBeside?: boolean;
 }
 
@@ -33,13 +33,13 @@ export const THREE: Shape = {
     [3, 2],
   ],
 };
-/** Controllers and brokers apart. */
+/** Dedicated controllers and separate brokers. */
 export const APART: Shape = { voters: [1, 2, 3], brokers: [4, 5], replicas: [[4, 5], [5]], isBeside: true };
 
 /** One process that runs the takeover. */
 export interface Run {
   readonly world: SimWorld;
-  /** Null while it runs. A list has the codes of refusals. */
+  /** Null while the process runs. A list holds the error codes of a rejected takeover. */
   result: TakeoverOutcome["did"] | readonly string[] | null;
   said: string;
 }
@@ -80,7 +80,7 @@ export class TakeoverStage extends LiveStage {
     this.#files.set(id, this.#kafkaFiles(id));
   }
 
-  /** Kafka takes one more record in each partition. */
+  /** Kafka appends one more record to each partition. */
   runKafkaAgain(): void {
     this.#records++;
     for (const id of this.ids) this.writeKafka(id);
@@ -108,7 +108,7 @@ export class TakeoverStage extends LiveStage {
     this.#files.delete(id);
   }
 
-  /** What `kontiki takeover undo` leaves. */
+  /** Puts the node into the state that `kontiki takeover undo` leaves. */
   async undo(id: number): Promise<void> {
     this.machine(id).crash();
     const { disk, halt } = this.sim.world(`n${id}`);
@@ -117,7 +117,7 @@ export class TakeoverStage extends LiveStage {
     halt("undone");
   }
 
-  /** Of files that are not Kafka's. */
+  /** The paths that do not belong to Kafka. */
   ownPaths(id: number): readonly string[] {
     const { files, folders } = this.machine(id).disk.image();
     return [...folders, ...files.map(({ path }) => path)].filter(isOurs);
@@ -146,7 +146,7 @@ export class TakeoverStage extends LiveStage {
     return { without: without.map(nodeId), build, acceptLoss, nodeSettings: this.#settings(id, "into") };
   }
 
-  /** The process ends with the takeover, as the command does. */
+  /** The process exits when the takeover ends, as the command does. */
   run(id: number, options: RunOptions = {}): Run {
     const name = options.machine ?? `n${id}`;
     const { port = CONTROLLER_PORT } = options;
@@ -186,7 +186,7 @@ export class TakeoverStage extends LiveStage {
     }
   }
 
-  /** All replicas that run are in sync, a client reads every record, and Kafka's files are as they were. */
+  /** Checks that all running replicas are in sync, a client can read every record, and Kafka's files are unchanged. */
   async expectServed(): Promise<void> {
     const { replicas, brokers, voters } = this.shape;
     const up = [...this.nodes.values()].filter(({ isUp }) => isUp);
@@ -248,7 +248,7 @@ export class TakeoverStage extends LiveStage {
     }));
   }
 
-  /** A node that the shape does not have is a broker. */
+  /** A node that is not listed in the shape is a broker. */
   #roles(id: number): TakeoverSetup["roles"] {
     const controller = this.shape.voters.includes(id);
     return { controller, broker: !controller || this.shape.brokers.includes(id) };

@@ -1,4 +1,4 @@
-/** A folder of Kontiki is taken over only where its segments have all that was acknowledged. */
+/** A Kontiki log directory is taken over only if its segments contain every acknowledged record. */
 import { expect, test } from "vitest";
 import { kontikiDirectoryRejections } from "../../../../src/tools/takeover/zookeeper/kontiki-shutdown-check.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
@@ -12,7 +12,7 @@ test.each([
   [1, [CLEAN, "kontiki-journal-2"]],
   [1, [CLEAN, "sync-failed"]],
   [1, [CLEAN, "orders-0/unsynced"]],
-])("%i refusals with %j", async (count, names) => {
+])("%i errors with %j", async (count, names) => {
   const sim = new LiveSimulation();
   const world = sim.world("broker");
   await world.disk.makeDirectory("data/orders-0");

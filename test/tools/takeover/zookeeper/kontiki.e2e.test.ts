@@ -1,5 +1,5 @@
 /**
- * Real nodes leave ZooKeeper for a quorum of their own, and go back. Three of them run by name:
+ * Real nodes migrate from ZooKeeper to their own quorum, and roll back. The three-node test runs only on request:
  *
  *   TEST_KONTIKI_ZOOKEEPER=all npx vitest run --config test/vitest.config.mts takeover/zookeeper/kontiki.e2e
  */
@@ -54,7 +54,7 @@ class Stage {
     await this.cluster.ready();
   }
 
-  /** Many small writes make a journal. */
+  /** Uses many small writes, so that a journal is created. */
   async write(prefix: string, count: number): Promise<void> {
     const producer = this.kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
     await producer.connect();
@@ -73,12 +73,12 @@ class Stage {
     return (await this.run(...RECORDS)).trim().split("\n").sort();
   }
 
-  /** All that is to stay the same. */
+  /** Reads everything that the takeover must preserve. */
   async read(lists: readonly string[]) {
     const admin = this.kafka.admin();
     await admin.connect();
     const { clusterId } = await admin.describeCluster();
-    // kafkajs does not ask again while the coordinator loads.
+    // kafkajs does not retry while the coordinator loads.
     const topics = await vi.waitFor(() => admin.fetchOffsets({ groupId: "billing" }), { timeout: 20_000 });
     const offsets = topics.flatMap(({ partitions }) => partitions);
     await admin.disconnect();
@@ -101,7 +101,7 @@ class Stage {
   }
 }
 
-test("a lone broker goes on without ZooKeeper", async () => {
+test("a single broker continues without ZooKeeper", async () => {
   const stage = await Stage.start(1);
   try {
     await stage.fill();
@@ -119,7 +119,7 @@ test("a lone broker goes on without ZooKeeper", async () => {
 });
 
 test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all")(
-  "by name three brokers do, after a crash, and go back",
+  "on request: three brokers leave ZooKeeper after a crash, and roll back",
   async () => {
     const stage = await Stage.start(3);
     const { cluster } = stage;

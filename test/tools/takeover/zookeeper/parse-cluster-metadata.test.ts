@@ -1,4 +1,4 @@
-/** What a tree of znodes means, in the cases that the real sample does not have. */
+/** Parsing a tree of znodes, for cases that the real sample does not cover. */
 import { expect, test } from "vitest";
 import { FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
 import { clusterOf, type Expected } from "../../../../src/tools/takeover/zookeeper/parse-cluster-metadata.js";
@@ -59,12 +59,12 @@ test("names are decoded, and only the plain <default> is the default", () => {
   ]);
 });
 
-test("encrypted users of JAAS are passed on, for the plan to refuse them", () => {
+test("encrypted JAAS users are passed on, so that the plan can reject them", () => {
   const values = { "listener.name.a.plain.sasl.jaas.config": "encryptedPassword:c2VjcmV0" };
   expect(read({ "/config/brokers/1": config(values) }).kept[0]).toEqual({ type: "broker", name: "1", values });
 });
 
-test("an encrypted password is named in a note, and neither kept nor shown", () => {
+test("an encrypted password is mentioned in a note, but neither kept nor shown", () => {
   const password = "cipherAlgorithm:AES/CBC/PKCS5Padding,encryptedPassword:c2VjcmV0,iterations:4096";
   const { kept, notes } = read({
     "/config/brokers/1": config({ "ssl.key.password": password, "num.io.threads": "4" }),
@@ -79,16 +79,16 @@ test.each([
   ["migration", { "/migration": { version: 0, kraft_metadata_offset: 80 } }],
   ["migration", { "/controller": { version: 2, brokerid: 3000, kraftControllerEpoch: 4 } }],
   ["reassignment", { "/admin/reassign_partitions": { partitions: [{ topic: "a", partition: 0, replicas: [3] }] } }],
-])("%s is refused: %j", (code, nodes) => {
+])("%s is rejected: %j", (code, nodes) => {
   expect(read(nodes).refusals.map((refusal) => refusal.code)).toEqual([code]);
 });
 
-test("brokers and their controller in files prove nothing, and give their racks", () => {
+test("broker and controller znodes in files do not imply a running Kafka, and supply the racks", () => {
   const nodes = { "/brokers/ids/3": { rack: "r" }, "/controller": { version: 2, kraftControllerEpoch: -1 } };
   expect(read(nodes, {}, false)).toMatchObject({ refusals: [], brokers: [{ id: 3, rack: "r" }] });
 });
 
-test.each(["adding_replicas", "removing_replicas"])("a partition with %s is moving", (key) => {
+test.each(["adding_replicas", "removing_replicas"])("a partition with %s is being reassigned", (key) => {
   const { topics } = read({ "/brokers/topics/a": { partitions: { 0: [1, 2], 1: [1] }, [key]: { 0: [2] } } });
   expect(topics[0]?.partitions.map(({ isMoving }) => isMoving)).toEqual([true, false]);
 });
@@ -103,13 +103,13 @@ test.each([
   { "/config/users/50%": config({}) },
   { "/kafka-acl/Topic/a": { acls: [{ permissionType: "Deny", operation: "Peek", host: "*", principal: "User:x" }] } },
   { "/latest_producer_id_block": { block_end: "many" } },
-])("what Kafka would not have written is refused by its path: %j", async (nodes) => {
+])("data that Kafka would not have written is rejected with its path: %j", async (nodes) => {
   const refusal = await refusalOf(() => read(nodes));
   expect(refusal?.code).toBe("unknown-znode");
   expect(refusal?.message).toContain(`${Object.keys(nodes).join()} in ZooKeeper`);
 });
 
-test("a Kontiki's entries stay as they are, with its level, its ELR and its brokers' racks", () => {
+test("a Kontiki cluster's entries are kept, with its feature level, its ELR and its brokers' racks", () => {
   const given = { "kontiki.first.new.offset.0": "900" };
   const cluster = read(
     {
@@ -133,7 +133,7 @@ test("a Kontiki's entries stay as they are, with its level, its ELR and its brok
   ]);
 });
 
-test("one kind of cluster is not read as the other, nor one of a newer build", async () => {
+test("one kind of cluster is not read as the other, and a newer build's cluster is rejected", async () => {
   const origin = "kontiki-zookeeper";
   expect((await refusalOf(() => read(KONTIKI)))?.code).toBe("other-origin");
   expect((await refusalOf(() => read({}, { origin })))?.code).toBe("other-origin");

@@ -27,7 +27,7 @@ afterEach(() => ensemble.close());
 const read = (connect: string, more: Partial<ZooKeeperSource> = {}) =>
   readZooKeeper(world, { origin: "zookeeper", settings: { "zookeeper.connect": connect }, ...more });
 
-/** Each set of files gets a folder. */
+/** Writes each set of files to its own directory. */
 async function put(...sets: Record<string, Uint8Array>[]): Promise<string[]> {
   const data = sets.map(() => `zookeeper-${++folders}`);
   for (const [i, files] of sets.entries()) await putFiles(world, data[i] ?? "", files);
@@ -46,7 +46,7 @@ function entryBounds(log: Buffer): number[] {
 }
 
 describe("files", () => {
-  test("they give what Kafka's admin client had read", async () => {
+  test("yield the metadata that Kafka's admin client had read", async () => {
     const cluster = await fromFiles(FILES);
     expect(cluster).toMatchObject({ clusterId: SAMPLE.clusterId, refusals: [], notes: [], nextProducerId: 1000n });
     expect(Object.fromEntries(cluster.topics.map(({ name, id }) => [name, id]))).toEqual(SAMPLE.topicIds);
@@ -75,7 +75,7 @@ describe("files", () => {
     ]);
   });
 
-  test("each way to the last transaction gives the same tree", async () => {
+  test("every combination of snapshot and logs up to the last transaction gives the same tree", async () => {
     const textOf = ({ root, zxid }: ZnodeTree) =>
       flatten(root ?? znode())
         .map(([path, { data, version }]) => `${zxid} ${path} ${version} ${Buffer.from(data).toString()}`)
@@ -86,13 +86,14 @@ describe("files", () => {
       { "snapshot.a4.gz": gzipSync(SNAPSHOT), "log.a5": LAST_LOG },
       { ...FILES, "snapshot.a4": SNAPSHOT.subarray(0, 9_000) },
       { ...FILES, "snapshot.a4": flipped(SNAPSHOT, SNAPSHOT.indexOf("topic_id")) },
-      // Under an earlier name it is as fuzzy as can be: it has many transactions that are replayed again.
+      // Renamed to an earlier zxid, the snapshot is maximally fuzzy: it already contains many of the transactions that
+      // are replayed.
       ...["1", "30", "60", "90"].map((zxid) => ({ ...LOGS, [`snapshot.${zxid}`]: SNAPSHOT })),
     ];
     for (const files of ways) expect(textOf(await treeFrom(files)), Object.keys(files).join()).toBe(whole);
   });
 
-  test("logs may have a folder of their own, and a snapshot without them is refused", async () => {
+  test("logs may be in a separate directory, and a snapshot without logs is rejected", async () => {
     const snapshot = { "snapshot.a4": SNAPSHOT };
     expect(await fromFiles(LOGS, snapshot)).toEqual(await fromFiles(FILES));
     for (const files of [snapshot, { ...snapshot, "log.1": FIRST_LOG.subarray(0, entryBounds(FIRST_LOG)[9]) }])
@@ -108,7 +109,7 @@ describe("files", () => {
     }
   });
 
-  test("damage, a gap and a folder without files are refused", async () => {
+  test("corruption, a gap and an empty directory are rejected", async () => {
     const [, second = 0, third = 0] = entryBounds(LAST_LOG);
     const wrong = [
       ...[second + 5, second + 9, second + 11, second + 20, third - 1].map((at) => ({
@@ -139,7 +140,7 @@ describe("a running server", () => {
     await client.close();
   }
 
-  test("it gives what its files give; a killed broker is waited out, and one that runs is refused", async () => {
+  test("matches its files; a killed broker's session is waited out, and a running broker is rejected", async () => {
     await fill();
     const broker = ensemble.client();
     await broker.create("/kafka/brokers/ids/1", Buffer.from("{}"), { ephemeral: true });
@@ -154,7 +155,7 @@ describe("a running server", () => {
     expect((await refusalOf(() => read("z1/other")))?.code).toBe("no-cluster");
   });
 
-  test("it is synced first and only read, and a closed node is refused with the other way", async () => {
+  test("is synced first and only read, and the error for a protected znode suggests --zookeeper-data", async () => {
     const scripted = new ScriptedEnsemble(ensemble.sim);
     await scripted.start("closed");
     let lost = 0;
@@ -173,7 +174,7 @@ describe("a running server", () => {
     ]);
   });
 
-  test("one that is away is refused by its address", async () => {
+  test("that is unreachable is reported with its address", async () => {
     expect((await refusalOf(() => read("z1:2182")))?.message).toMatch(/z1:2182 \(connection refused\).*zookeeper-data/);
   });
 });

@@ -1,5 +1,6 @@
 /**
- * Apache ZooKeeper takes snapshots under load and is killed. Its files give the tree that it restores from them.
+ * Apache ZooKeeper takes snapshots under load and is killed. Reading its files must give the tree that ZooKeeper itself
+ * restores from them.
  *
  *   TEST_KONTIKI_ZOOKEEPER=all npx vitest run --config test/vitest.config.mts takeover/zookeeper/real-zookeeper
  */
@@ -19,7 +20,7 @@ const linesOf = ({ root }: ZnodeTree) =>
     ([path, { data, version, owner }]) => `${path} ${Buffer.from(data).toString()} ${version} ${owner}`,
   );
 
-/** Many of them fail, alone or in a multi: ZooKeeper logs those too. */
+/** Many of these changes fail, alone or in a multi, because ZooKeeper logs failed changes too. */
 function changeOf(n: number): Change {
   const path = `/k/${(n * 7) % 31}${n % 3 === 0 ? "" : `/${n % 11}`}`;
   const data = Buffer.from(String(n));
@@ -30,7 +31,7 @@ function changeOf(n: number): Change {
 test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all").each([
   { servers: 1, method: "snappy" },
   { servers: 3, method: "" },
-])("by name its files give its tree: %j", async ({ servers, method }) => {
+])("on request: ZooKeeper's files give the same tree as the server: %j", async ({ servers, method }) => {
   const program = await findRealZooKeeper();
   if ("missing" in program) throw new Error(program.missing);
   const making = await hostMaking();

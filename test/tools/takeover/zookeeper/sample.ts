@@ -42,7 +42,7 @@ export function flatten(node: Znode, path = ""): (readonly [path: string, node: 
     .flatMap(([name, child]) => [[`${path}/${name}`, child] as const, ...flatten(child, `${path}/${name}`)]);
 }
 
-/** The one refusal that is thrown. */
+/** Returns the single rejection that `read` throws. */
 export async function refusalOf(read: () => unknown): Promise<Rejection | undefined> {
   try {
     await read();

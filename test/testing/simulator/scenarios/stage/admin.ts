@@ -1,4 +1,7 @@
-/** Topics made, altered and deleted, one try each, and what was said to it; and who leads the quorum. */
+/**
+ * Scenario steps that create, alter and delete topics (one attempt each, returning the response), and that choose the
+ * quorum leader.
+ */
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -61,7 +64,7 @@ export function admin(client: Client) {
         ),
       ),
 
-    /** The quorum is handed to that node, and all is well again. */
+    /** Transfers quorum leadership to the node, and waits until the cluster is healthy. */
     async leadQuorum(id: number): Promise<void> {
       const { cluster } = stage;
       const leader = () =>
@@ -81,7 +84,7 @@ export function admin(client: Client) {
       await stage.until(`node ${id} leads the quorum`, () => leader() === id && unhealthyReason(cluster) === null);
     },
 
-    /** Makes so many entries in the quorum's log, one after the other: a setting is changed that nobody minds. */
+    /** Appends `entries` entries to the quorum's log by repeatedly changing an irrelevant setting. */
     async fillQuorumLog(topic: string, entries: number, to: number): Promise<void> {
       const alter = async () => {
         for (let i = 0; i < entries; i++) {

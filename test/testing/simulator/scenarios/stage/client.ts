@@ -1,4 +1,7 @@
-/** One client of the cluster, which asks exactly whom the scenario says. What it begins goes on while other steps are taken. */
+/**
+ * A cluster client that sends each request to the broker that the scenario names. Its requests stay in flight while
+ * other steps run.
+ */
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
 import type { Message } from "../../../../../src/protocol/wire/message.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
@@ -8,7 +11,7 @@ import type { Stage } from "./stage.js";
 
 export const CLIENT = "client";
 
-/** Something that was begun. Both are null until it has ended. */
+/** An operation in progress. Both fields are null until it completes. */
 export interface Pending<T> {
   result: { readonly value: T } | null;
   failure: { readonly error: unknown } | null;
@@ -17,7 +20,10 @@ export interface Pending<T> {
 const ASK_MS = 15_000;
 const RETRY_MS = 50;
 
-/** One connection to each broker. A broker answers what comes over a connection one by one: who may have to wait long needs a line of its own. */
+/**
+ * One connection to each broker. A broker handles a connection's requests in order, so a request that may block needs
+ * its own Line.
+ */
 export class Line {
   readonly #links = new Map<number, Promise<BrokerLink | string>>();
 
@@ -82,7 +88,7 @@ export class Client extends Line {
     return pending.result.value;
   };
 
-  /** Until it gives something else than null. */
+  /** Retries until `attempt` returns a non-null value. */
   async insist<T>(attempt: () => Promise<T | null>): Promise<T> {
     for (;;) {
       const found = await attempt();
@@ -92,7 +98,7 @@ export class Client extends Line {
   }
 }
 
-/** The code of an answer, or why there was none. */
+/** The response's error code, or the reason why no response arrived. */
 export function errorOf<R>(answer: RequestResult<R>, code: (body: R) => number | undefined): ErrorName | string {
   if (!answer.ok) return answer.why;
   const found = code(answer.body);

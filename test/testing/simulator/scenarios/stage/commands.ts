@@ -1,4 +1,4 @@
-/** Commands of ours on the client's machine. */
+/** Runs Kontiki's commands on the client's machine. */
 import { KafkaClient } from "../../../../../src/client/cluster/kafka-client.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
 import type { scenario } from "./scenario.js";

@@ -1,4 +1,7 @@
-/** A consumer group as a few requests: where its coordinator is, members that join, offsets that are committed and read, each by whom the scenario asks. */
+/**
+ * Consumer group steps: finding the coordinator, joining, and committing and fetching offsets, each at the broker that
+ * the scenario names.
+ */
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
@@ -20,14 +23,14 @@ export interface Membership {
 
 const GROUP = "g";
 const NO_MEMBER: Membership = { memberId: "", generation: -1 };
-/** The least that a broker allows. */
+/** The minimum session timeout that a broker allows. */
 export const SESSION_MS = 6_000;
 const JOIN_MS = 15_000;
 
 export function groups(client: Client) {
   const { stage, begin, end } = client;
 
-  /** Who leads the only partition of the offsets topic; null while there is none. */
+  /** The leader of the offsets topic's only partition, or null while it has none. */
   const coordinator = (): number | null =>
     stage.probes.metadata.image.topic("__consumer_offsets")?.partition(0)?.leader ?? null;
 
@@ -84,7 +87,7 @@ export function groups(client: Client) {
   return {
     coordinator,
 
-    /** Asks for the group's coordinator until there is one. */
+    /** Retries FindCoordinator until the group has a coordinator. */
     async findCoordinator(): Promise<number> {
       const find = () =>
         client.insist(async () => {
@@ -97,14 +100,14 @@ export function groups(client: Client) {
       return end("there is a coordinator", begin("looking for the coordinator", find));
     },
 
-    /** One try, by a member or by nobody. */
+    /** One attempt, as a member or without membership. */
     commitOffset: (offset: number, to: number, member = NO_MEMBER): Pending<string> =>
       begin(`committing ${offset}`, () => commitOnce(offset, to, member)),
-    /** One try. */
+    /** One attempt. */
     committedOffset: (to: number): Pending<{ readonly error: string; readonly offset: number }> =>
       begin("reading what is committed", () => committedOnce(to)),
 
-    /** Until whoever coordinates has acknowledged it. */
+    /** Retries until the current coordinator acknowledges the commit. */
     async commit(offset: number): Promise<void> {
       await end(
         `${offset} is committed`,
@@ -115,7 +118,7 @@ export function groups(client: Client) {
         ),
       );
     },
-    /** As whoever coordinates says. */
+    /** Returns the committed offset according to the current coordinator. */
     async committed(): Promise<number> {
       const read = () =>
         client.insist(async () => {
@@ -125,9 +128,12 @@ export function groups(client: Client) {
       return end("what is committed is read", begin("reading what is committed", read));
     },
 
-    /** A new member, or one that joins again, in the generation that comes of it. It never says anything by itself. */
+    /**
+     * Joins or rejoins the group, and returns the membership in the resulting generation. The member sends no
+     * heartbeats on its own.
+     */
     join(memberId = ""): Pending<Membership> {
-      const line = client.newLine(); // it is answered when everybody has joined
+      const line = client.newLine(); // JoinGroup blocks until all members have joined
       return begin("joining", () => client.insist(() => joinOnce(line, memberId)));
     },
   };

@@ -1,4 +1,7 @@
-/** What befalls machines, disks and links in a scenario: nothing happens by itself, and what was done lasts until it is undone. */
+/**
+ * Faults that a scenario applies to machines, disks and links. No fault occurs on its own, and each lasts until it is
+ * undone.
+ */
 import type { Host } from "../../../../../src/testing/simulator/cluster/auto-restarting-process.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import type { Stage } from "./stage.js";
@@ -6,7 +9,7 @@ import type { Stage } from "./stage.js";
 /** A node by its id, or a member of the ZooKeeper ensemble. */
 export type Server = number | "z1" | "z2" | "z3";
 type Servers = readonly Server[];
-/** The client's machine goes by its name. */
+/** The client's machine is identified by name. */
 type Machine = Server | "client";
 
 export function hands({ sim, cluster, damaged, mayFall }: Stage) {
@@ -17,7 +20,7 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
     sim.say(machine(id).name, () => `*** ${what}`);
   };
   return {
-    /** kill -9; it stays down. The page cache lives on. */
+    /** kill -9, without a restart. The page cache survives. */
     kill(...ids: Servers): void {
       for (const id of ids) {
         say(id, "killed");
@@ -25,7 +28,7 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
         machine(id).crash();
       }
     },
-    /** It stays without power. All that was not synced is lost. */
+    /** The machine stays powered off. All unsynced data is lost. */
     powerLoss(...ids: Servers): void {
       for (const id of ids) {
         say(id, "without power");
@@ -33,15 +36,15 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
         machine(id).powerLoss("none");
       }
     },
-    /** Of nodes that are down. */
+    /** Starts nodes that are down. */
     start(...ids: Servers): void {
       for (const id of ids) {
         say(id, "started");
-        host(id).wanted = true; // also where it runs: from now on it is started again when it ends
+        host(id).wanted = true; // even a running node is restarted from now on if it exits
         host(id).start();
       }
     },
-    /** SIGSTOP: its kernel goes on taking dials and bytes. */
+    /** SIGSTOP: the kernel still accepts connections and data. */
     freeze(...ids: Servers): void {
       for (const id of ids) {
         say(id, "frozen");
@@ -55,28 +58,27 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
         machine(id).resume();
       }
     },
-    /** Nothing passes between some nodes and others, either way. */
+    /** Partitions `some` from `others` in both directions. */
     cut(some: Servers, others: Servers): void {
       for (const id of some) say(id, `cut off from ${others.join(", ")}`);
       sim.network.fault(names(some), names(others), { state: "black-hole" });
     },
-    /** What one machine sends to another waits, in order; the way back is open. */
+    /** Holds traffic from one machine to another, in order. The reverse direction stays open. */
     hold(from: Machine, to: Machine): void {
       say(from, `what it sends to ${to} waits`);
       sim.network.link(machine(from).name, machine(to).name).fault({ state: "stalled" });
     },
-    /** What one machine sends to another is lost; the way back is open. */
+    /** Drops traffic from one machine to another. The reverse direction stays open. */
     lose(from: Machine, to: Machine): void {
       say(from, `what it sends to ${to} is lost`);
       sim.network.link(machine(from).name, machine(to).name).fault({ state: "black-hole" });
     },
-    /** Between some nodes and others everything takes so many times as long. */
+    /** Multiplies the latency between `some` and `others` by `slowness`. */
     slow(some: Servers, others: Servers, slowness: number): void {
       for (const id of some) say(id, `far away from ${others.join(", ")}`);
       sim.network.fault(names(some), names(others), { slowness });
     },
-    /** Every link is whole again. */
-    /** From now on the nodes are so far from each other, and near to their clients. */
+    /** Sets the round-trip time between nodes. The latency to clients stays low. */
     spread(roundTripMs: number): void {
       sim.network.spread(
         cluster.nodes.map(({ machine }) => machine.name),
@@ -87,12 +89,12 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
     heal(): void {
       sim.network.heal();
     },
-    /** Awaited calls of its disk do not end: syncs above all. */
+    /** Asynchronous disk calls, in particular syncs, hang. */
     stallDisk(id: number): void {
       say(id, "its disk stalls");
       machine(id).disk.fault({ stalled: true });
     },
-    /** Another program takes room, or returns all of it with Infinity. */
+    /** Simulates another program that leaves only `bytes` of disk space free. Infinity releases the space. */
     leaveFree(id: number, bytes: number): void {
       say(id, `${bytes} bytes of its disk are free`);
       machine(id).disk.volume(DATA).leaveFree(bytes);
@@ -100,20 +102,26 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
     healDisk(id: number): void {
       machine(id).disk.fault({ stalled: false, syncs: "ok", full: false });
     },
-    /** It dies at the so manieth call from now that one role makes of its World, also within a write; at no call if that is Infinity. */
+    /**
+     * Cuts the power at the role's nth World call from now, possibly in the middle of a write. With Infinity, the power
+     * is never cut.
+     */
     powerLossAtCall(id: number, call: number, role: "controller" | "broker" = "controller"): void {
       const world = cluster.node(id).current?.worlds[role];
       if (world === undefined) throw new Error(`node ${id} runs`);
       cluster.node(id).wanted = false;
       cluster.node(id).machine.crashAfter(call, world, "power");
     },
-    /** The next sync fails and its pages are forgotten; later ones say that all is well. Of a failed sync a node ends, and it is started again. */
+    /**
+     * The next sync fails and drops its pages, and later syncs report success. The node exits on the failed sync and is
+     * restarted.
+     */
     failOneSync(id: number): void {
       say(id, "its next sync fails");
       mayFall.add(id);
       machine(id).disk.fault({ syncs: "fail-once" });
     },
-    /** Flips a bit in the middle of the newest file of that kind; the node is without power. */
+    /** Flips a bit in the middle of the newest matching file. The node must be powered off. */
     flipBit(id: number, kind: RegExp): void {
       const { disk } = machine(id);
       const path = disk
@@ -128,7 +136,7 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
       damaged.add(id);
       disk.flipBit(path, bytes >> 1, 3);
     },
-    /** Files of that kind are gone from the disks of nodes that are down. */
+    /** Deletes the matching files from the disks of nodes that are down. */
     loseFiles(ids: readonly number[], kind: RegExp): void {
       for (const id of ids) {
         say(id, `its files like ${String(kind)} are gone`);
@@ -138,7 +146,7 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
         tree.makeDurable();
       }
     },
-    /** An empty disk instead of its own; the node is down. */
+    /** Replaces the node's disk with an empty one. The node must be down. */
     wipe(id: number): void {
       say(id, "its disk is replaced by an empty one");
       damaged.add(id);

@@ -1,4 +1,4 @@
-/** Producing to the topic "t" and consuming it. Values are text, one record a batch. */
+/** Producing to and consuming from the topic "t". Values are text, with one record per batch. */
 import { ProduceRequest, ProduceResponse } from "../../../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../../../src/protocol/wire/messages/01-fetch.js";
 import {
@@ -12,33 +12,33 @@ import { type Client, errorOf, type Pending } from "./client.js";
 import { TOPIC } from "./stage.js";
 
 export interface Produced {
-  /** "NONE", a refusal, or what became of the connection. */
+  /** "NONE", an error name, or the reason why the connection failed. */
   readonly error: string;
   readonly offset: number;
 }
 
 export interface ProduceOptions {
-  /** The partition's leader if left out. */
+  /** Defaults to the partition's leader. */
   readonly to?: number;
-  /** All if left out. */
+  /** Defaults to all (-1). */
   readonly acks?: 1 | -1;
-  /** Of an idempotent producer. */
+  /** Set for an idempotent producer. */
   readonly producer?: { readonly id: bigint; readonly epoch: number; readonly sequence: number };
 }
 
 const PRODUCE_MS = 15_000;
-/** Who stands still is not waited for longer. */
+/** How long to wait for an unresponsive broker. */
 const PATIENCE_MS = 1_000;
-const PRODUCE_VERSION = 9; // the last ones with names of topics
+const PRODUCE_VERSION = 9; // the last versions that use topic names
 const FETCH_VERSION = 12;
 
 export function records(client: Client) {
   const { world, stage, begin, end } = client;
-  /** Values that were acknowledged by all, in order of their acknowledgement. */
+  /** Values acknowledged with acks=all, in acknowledgement order. */
   const acknowledged: string[] = [];
   const leader = () => stage.probes.metadata.image.topic(TOPIC)?.partition(0)?.leader ?? null;
 
-  /** Of `produce`, which tries again until it knows. */
+  /** The producer state of `produce`, which retries until the outcome is known. */
   let own: { readonly id: bigint; readonly epoch: number; sequence: number } | null = null;
 
   const produceOnce = async (
@@ -66,7 +66,7 @@ export function records(client: Client) {
     return { error, offset: Number(found?.baseOffset ?? -1n) };
   };
 
-  /** As old clients ask: without any leader epoch. */
+  /** Fetches without a leader epoch, as old clients do. */
   const fetch = (node: number, from: bigint) => {
     const partitions = [
       { partition: 0, currentLeaderEpoch: -1, fetchOffset: from, lastFetchedEpoch: -1, partitionMaxBytes: 1 << 20 },
@@ -82,7 +82,7 @@ export function records(client: Client) {
     });
   };
 
-  /** One answer's worth; null if there was none. */
+  /** Returns the result of one fetch, or null if there was no response. */
   const fetchOnce = async (
     from: bigint,
   ): Promise<{ readonly values: readonly string[]; readonly next: bigint; readonly end: bigint } | null> => {
@@ -113,11 +113,14 @@ export function records(client: Client) {
   return {
     acknowledged,
 
-    /** One try. */
+    /** One attempt. */
     send: (value: string, options: ProduceOptions = {}): Pending<Produced> =>
       begin(`producing ${value}`, () => produceOnce(value, options)),
 
-    /** As an idempotent producer does: each is acknowledged by all before the next one goes, however often it takes. */
+    /**
+     * Produces like an idempotent producer, retrying each value until it is acknowledged with acks=all before sending
+     * the next.
+     */
     async produce(...values: readonly string[]): Promise<void> {
       const all = async () => {
         own ??= { ...(await initProducer()), sequence: 0 };
@@ -133,19 +136,19 @@ export function records(client: Client) {
       await end(`${values.join(", ")} acknowledged`, begin("producing", all));
     },
 
-    /** The topic is another one: what was acknowledged is gone with the old one. */
+    /** Forgets the acknowledged values after the topic has been recreated. */
     beginAnew(): void {
       acknowledged.length = 0;
       own = null;
     },
 
-    /** What that node says to a reader who goes on from there. */
+    /** Returns the node's error code for a fetch from `offset`. */
     readFrom: (offset: number, node: number): Pending<string> =>
       begin(`reading from ${offset}`, async () =>
         errorOf(await fetch(node, BigInt(offset)), ({ responses }) => responses[0]?.partitions[0]?.errorCode),
       ),
 
-    /** What a consumer gets of the leader, from the beginning up to the high watermark. */
+    /** Consumes from the leader, from the beginning up to the high watermark. */
     async consume(): Promise<readonly string[]> {
       const all = async () => {
         const values: string[] = [];
@@ -159,7 +162,7 @@ export function records(client: Client) {
       return end("everything is read", begin("consuming", all));
     },
 
-    /** Of an idempotent producer whose batches the scenario numbers itself. */
+    /** Obtains a producer id for batches whose sequence numbers the scenario assigns itself. */
     producerId: (): Promise<{ readonly id: bigint; readonly epoch: number }> =>
       end("there is a producer id", begin("asking for a producer id", initProducer)),
   };

@@ -1,6 +1,7 @@
 /**
- * A named scenario as a test: a cluster that is well, the steps that lead it into its critical situation, and an end that holds for all of them: everything is
- * healed, the cluster becomes well by itself, all replicas have one log, and what was acknowledged by all is in it, in order.
+ * Runs a named scenario as a test. It starts with a healthy cluster and runs the scenario's steps. Then all faults are
+ * healed, and the cluster must recover on its own: all replicas have the same log, which contains every acks=all write
+ * in order.
  */
 import { expect, test } from "vitest";
 import { initCodecs } from "../../../../../src/protocol/records/compression-codecs.js";
@@ -16,12 +17,12 @@ import { transactions } from "./transactions.js";
 import { wires } from "./wires.js";
 
 export interface Cast extends Setting {
-  /** Replicas of the topic "t", the preferred leader first; none: there is no topic. */
+  /** The replicas of the topic "t", with the preferred leader first. Without replicas, the topic is not created. */
   readonly replicas?: readonly number[];
-  /** 1 if left out. */
+  /** Defaults to 1. */
   readonly minIsr?: number;
   readonly topic?: { readonly [name: string]: string };
-  /** Who leads the quorum when the scenario begins; whoever was elected if left out. */
+  /** The quorum leader at the start of the scenario. Defaults to whichever node was elected. */
   readonly controller?: number;
 }
 
@@ -63,7 +64,7 @@ export function scenario(name: string, cast: Cast, play: (on: Actors) => Promise
   });
 }
 
-/** The same once more, with lines for people. */
+/** Replays the scenario with text tracing. */
 async function storyOf(cast: Cast, play: (on: Actors) => Promise<void>): Promise<string> {
   const stories: string[] = [];
   await perform(cast, play, true, (stage) => stories.push(stage.story())).catch(() => undefined);
@@ -123,7 +124,7 @@ async function close(
     start(name);
   }
   await until("the cluster is well again", () => unhealthyReason(cluster) === null, WELL_MS);
-  stage.damaged.clear(); // whoever is a voter and in sync again is whole
+  stage.damaged.clear(); // a node that is a voter and in sync again counts as intact
   stage.judge();
   if (replicas.length === 0) return;
   await until("whatever was written is committed", () => {

@@ -1,4 +1,7 @@
-/** The schema registry: calls at the broker that the scenario names, and another program that writes its topic. */
+/**
+ * Schema registry steps: calls to the broker that the scenario names, and writes to the registry's topic by another
+ * program.
+ */
 import { buildBatch, type BatchOptions } from "../../../../../src/protocol/records/build-batch.js";
 import { messagesOf } from "../../../../../src/protocol/wire/supported-apis.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
@@ -48,7 +51,7 @@ export function schemas(client: Client) {
     beginCall,
     call,
     leader: () => leaderOf(SCHEMAS),
-    /** Whether a node's log of the topic has that text. */
+    /** Whether the node's log of the schemas topic contains the text. */
     isStored(id: number, text: string): boolean {
       const folder = stage.cluster.node(id).machine.disk.tree.find(`${DATA}/${SCHEMAS}-0`);
       return [...(folder?.kind === "directory" ? folder.entries : [])].some(

@@ -1,4 +1,7 @@
-/** What a scenario looks at: the committed metadata, each node's replica of the topic "t", and the bytes on its disk. */
+/**
+ * The state that a scenario can inspect: the committed metadata, each node's replica of the topic "t", and the bytes on
+ * its disk.
+ */
 import type { NodeId } from "../../../../../src/platform/base/branded-id-types.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/find-active-controller.js";
@@ -10,7 +13,7 @@ import { type Stage, TOPIC } from "./stage.js";
 
 export function sight({ cluster, probes }: Stage) {
   const ids = cluster.nodes.map((node) => node.id);
-  /** Batches that nodes took out of the end of their logs, by node. */
+  /** Batches truncated from the end of each node's log. */
   const cuts = new Map<number, number[]>();
   probes.logs.onCut.on(({ replica, facts }) => {
     if (replica.facts.topic === TOPIC)
@@ -29,16 +32,16 @@ export function sight({ cluster, probes }: Stage) {
     leader: (): number | null => partition().leader,
     isr: (): readonly number[] => partition().isr,
     elr: (): readonly number[] => partition().elr,
-    /** The active controller: who leads the quorum in the newest term, or whom ZooKeeper has elected. */
+    /** The active controller: the quorum leader with the newest term, or the broker that ZooKeeper elected. */
     controller: (): number | null => controllerAmong(cluster, ids)?.id ?? null,
-    /** What a node says of the quorum; null while it does not run. */
+    /** The node's view of the quorum, or null while the node is down. */
     quorum: (id: number): QuorumInspection | null => controllers().find((one) => one.id === id)?.quorum ?? null,
     /** The metadata that a controller has applied. */
     image: (id: number): MetadataImage | null => controllers().find((one) => one.id === id)?.image ?? null,
     /** Registered, unfenced, and up to date with the metadata. */
     isServing: (id: number): boolean => cluster.node(id).isUp && cluster.node(id).current?.broker?.isReady() === true,
     isFenced: (id: number): boolean => probes.metadata.image.broker(id as NodeId)?.fenced ?? true,
-    /** What a broker says of its replica; null while it has none. */
+    /** The broker's view of its replica, or null while it has none. */
     replica(id: number): ReplicaInspection | null {
       const node = cluster.node(id);
       if (!node.isUp) return null;
@@ -46,7 +49,7 @@ export function sight({ cluster, probes }: Stage) {
     },
     /** Offsets of batches that a node has truncated. */
     truncated: (id: number): readonly number[] => cuts.get(id) ?? [],
-    /** The values in a node's log, with those that its process holds back. */
+    /** The values in a node's log, including values that its process is still buffering. */
     log(id: number): readonly string[] {
       const folder = cluster
         .node(id)

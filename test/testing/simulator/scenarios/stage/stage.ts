@@ -1,6 +1,6 @@
 /**
- * What a scenario is played on: production nodes on simulated machines, every invariant watching them from their founding on, and time that moves only
- * while a step waits for something. The same seed and the same steps give the same run.
+ * The environment of a scenario: production nodes on simulated machines, with every invariant checked from bootstrap
+ * on. Time advances only while a step waits. The same seed and steps give the same run.
  */
 import { SimCluster } from "../../../../../src/testing/simulator/cluster/cluster.js";
 import type { Probes } from "../../../../../src/testing/simulator/probes/probe-observer.js";
@@ -13,29 +13,29 @@ import { Simulation } from "../../../../../src/testing/sim-host/simulation.js";
 export interface Setting {
   readonly nodes: number;
   readonly seed?: number;
-  /** A quorum of the nodes if left out. */
+  /** Defaults to a Raft quorum of the nodes. */
   readonly coordination?: "zookeeper";
-  /** Of every node, by Kafka's names. */
+  /** Settings for every node, using Kafka's names. */
   readonly settings?: { readonly [name: string]: string };
-  /** Of every disk; none if left out. */
+  /** The ballast size on every disk. Defaults to none. */
   readonly ballastBytes?: number;
 }
 
-/** The topic that scenarios play on. */
+/** The topic that scenarios use. */
 export const TOPIC = "t";
 
 const PATIENCE_MS = 20_000;
 const SCAN_EVERY_MS = 1_000;
-/** Of one step: more than that is a loop that turns without end. */
+/** The event limit per step. Exceeding it indicates an infinite loop. */
 const EVENTS_MAX = 200_000;
 
 export class Stage {
   readonly sim: Simulation;
   readonly cluster: SimCluster;
   readonly probes: Probes;
-  /** Nodes whose disks were damaged or replaced by the scenario, until it says that they are whole again. */
+  /** Nodes whose disks the scenario has corrupted or replaced, until it declares them intact again. */
   readonly damaged = new Set<number>();
-  /** Nodes that may end by themselves: the scenario makes their disks fail. */
+  /** Nodes that may exit on their own, because the scenario makes their disks fail. */
   readonly mayFall = new Set<number>();
   readonly #checkers: readonly Checker[];
   readonly #violations: string[] = [];
@@ -87,7 +87,7 @@ export class Stage {
 
   // ------------------------------------------------------------------------------------------------------------ time
 
-  /** Goes on to the very event after which `holds` is true. */
+  /** Runs until the first event after which `holds` is true. */
   readonly until = async (what: string, holds: () => boolean, withinMs = PATIENCE_MS): Promise<void> => {
     const end = await this.sim.run(this.sim.nowMs + withinMs, {
       stopWhen: () => this.#violations.length > 0 || holds(),
@@ -102,14 +102,14 @@ export class Stage {
     this.#checkViolations();
   };
 
-  /** Everything is judged once more, as after the last phase of a run. */
+  /** Runs all checks again, as after the last phase of a run. */
   judge(): void {
     for (const checker of this.#checkers) checker.scan?.();
     for (const checker of this.#checkers) checker.atEnd?.("healed");
     this.#checkViolations();
   }
 
-  /** What the nodes said last, and how they stand: for whoever looks for the reason of a failure. */
+  /** The nodes' latest log lines and current state, for diagnosing a failure. */
   story(): string {
     const lines = this.sim.trace
       .lines()

@@ -1,4 +1,7 @@
-/** Producers of the transactional id "x", in the classic protocol: each on a machine of its own, so that what one has sent may wait while the other goes on. */
+/**
+ * Producers with the transactional id "x", using the classic protocol. Each has its own machine, so that one producer's
+ * requests can be held while the other continues.
+ */
 import { ProduceRequest, ProduceResponse } from "../../../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../../../src/protocol/wire/messages/01-fetch.js";
 import {
@@ -28,7 +31,7 @@ export interface Epoch {
 const TRANSACTIONAL_ID = "x";
 const TIMEOUT_MS = 60_000;
 const ASK_MS = 3_000;
-/** It passes by itself. */
+/** Transient errors. */
 const PASSING = [
   "CONCURRENT_TRANSACTIONS",
   "NOT_COORDINATOR",
@@ -92,7 +95,7 @@ export function transactions(client: Client) {
       return errorOf(answer, (body) => body.errorCode);
     };
     return {
-      /** InitProducerId, until it has an epoch. */
+      /** Retries InitProducerId until it returns an epoch. */
       async identify(): Promise<Epoch> {
         const ask = () =>
           client.insist(async () => {
@@ -110,7 +113,7 @@ export function transactions(client: Client) {
           });
         return end("it has an epoch", begin("asking for an epoch", ask));
       },
-      /** A record in its transaction, which begins with the first. @returns what it was told in the end */
+      /** Writes a record in the producer's transaction, which the first write begins. @returns the final error code */
       write: (value: string, as: Epoch, sequence: number): Promise<string> =>
         end(
           `${value} is answered`,
@@ -122,7 +125,7 @@ export function transactions(client: Client) {
       /** EndTxn, once. */
       finish: (as: Epoch, how: "commit" | "abort"): Pending<string> =>
         begin(`asking for ${how}`, () => finish(as, how === "commit", TIMEOUT_MS)),
-      /** The same until it is answered for good. */
+      /** Retries EndTxn until the response is not a transient error. */
       settle: (as: Epoch, how: "commit" | "abort"): Promise<string> =>
         end(
           `its ${how} is answered`,
@@ -131,7 +134,7 @@ export function transactions(client: Client) {
     };
   };
 
-  /** What a reader of committed data is given from the beginning, by one answer. */
+  /** The result of one read_committed fetch from the beginning. */
   const readOnce = async (): Promise<{ readonly values: readonly string[]; readonly isStable: boolean } | null> => {
     const partitions = [
       { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0n, lastFetchedEpoch: -1, partitionMaxBytes: 1 << 20 },
@@ -150,7 +153,8 @@ export function transactions(client: Client) {
     const bytes = found.records ?? new Uint8Array(0);
     const { offsets, hidden } = readAll(bytes, 0, found.abortedTransactions ?? []);
     const texts = valuesIn(bytes).values;
-    const values = texts.filter((text, i) => !hidden.includes(offsets[i] ?? -1) && /^\w+$/.test(text)); // a marker's value is no word
+    // the pattern excludes transaction markers
+    const values = texts.filter((text, i) => !hidden.includes(offsets[i] ?? -1) && /^\w+$/.test(text));
     return { values, isStable: found.lastStableOffset === found.highWatermark };
   };
 
@@ -161,7 +165,7 @@ export function transactions(client: Client) {
       const world = stage.sim.machine("elsewhere").start({ name: "elsewhere" }).world({ role: "client" });
       return producer(new Line(stage, world));
     },
-    /** Creates the coordinators' topic. @returns who coordinates */
+    /** Creates the transaction state topic. @returns the coordinator's id */
     async findTransactions(): Promise<number> {
       const find = () =>
         client.insist(async () => {
@@ -174,13 +178,13 @@ export function transactions(client: Client) {
       return end("there is a coordinator", begin("looking for the coordinator", find));
     },
     transactionsAt: coordinator,
-    /** What a reader of committed data gets now. */
+    /** The values that a read_committed consumer sees now. */
     committedNow: (): Promise<readonly string[]> =>
       end(
         "it is read",
         begin("reading what is committed", async () => (await client.insist(readOnce)).values),
       ),
-    /** The same once every transaction is over. */
+    /** The values that a read_committed consumer sees once every transaction has ended. */
     committedValues: (): Promise<readonly string[]> =>
       end(
         "no transaction is open",

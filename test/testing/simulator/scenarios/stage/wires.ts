@@ -1,6 +1,6 @@
 /**
- * What nodes say to each other, as it leaves them: fetches of followers from the topic "t" with their answers, what became of the ISR changes that leaders asked
- * for, and who asks whom whether it could win an election.
+ * Observes traffic between nodes as it is sent: follower fetches for the topic "t" and their responses, the outcomes of
+ * ISR change requests, and pre-vote requests.
  */
 import type { IsrOutcome } from "../../../../../src/controller/coordination/broker-facing-interface.js";
 import { decodeCall } from "../../../../../src/controller/coordination/calls/envelope.js";
@@ -19,7 +19,7 @@ import type { Sent } from "../../../../../src/testing/sim-host/socket.js";
 import { CLIENT } from "./client.js";
 import { type Stage, TOPIC } from "./stage.js";
 
-/** One follower's question for the partition. */
+/** One follower's fetch request for the partition. */
 export interface Asked {
   readonly follower: number;
   readonly leader: number;
@@ -27,7 +27,7 @@ export interface Asked {
   readonly offset: number;
 }
 
-/** What a leader answered to it. */
+/** The leader's response to a follower's fetch. */
 export interface Told {
   readonly follower: number;
   readonly leader: number;
@@ -44,9 +44,9 @@ export function wires({ sim, probes }: Stage) {
   const told: Told[] = [];
   const isrOutcomes: (IsrOutcome & { readonly leader: number | null; readonly to: number })[] = [];
   const preVotes: { readonly from: number; readonly to: number }[] = [];
-  /** By stream and direction. */
+  /** Keyed by stream and direction. */
   const splitters = new Map<string, FrameSplitter>();
-  /** Versions of fetches under way, by stream and correlation. */
+  /** The versions of in-flight fetches, keyed by stream and correlation id. */
   const open = new Map<string, number>();
 
   const isOurs = (id: string) => probes.metadata.image.topic(TOPIC)?.id === id;
