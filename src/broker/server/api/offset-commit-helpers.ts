@@ -4,16 +4,21 @@
  */
 import type { GroupCoordinator } from "../../groups/coordinator.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import type { TxnOffsetCommitRequest } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
+import type { Input } from "../../../protocol/wire/message.js";
+import type {
+  TxnOffsetCommitRequest,
+  TxnOffsetCommitResponse,
+} from "../../../protocol/wire/messages/28-txn-offset-commit.js";
 import type { NamedTopic } from "./resolve-offset-request-topic.js";
 
 type Topics = TxnOffsetCommitRequest["topics"];
+type Response = { readonly body: Input<typeof TxnOffsetCommitResponse> };
 
 export async function commitOffsets(
   topics: Topics,
   named: readonly NamedTopic[],
   commit: (offsets: Parameters<GroupCoordinator["commitOffsets"]>[2]) => Promise<readonly ErrorName[]>,
-) {
+): Promise<Response> {
   const offsets = topics.flatMap(({ partitions }, i) => {
     const topic = named[i];
     if (topic === undefined || topic.error !== null) return [];
@@ -29,7 +34,7 @@ export async function commitOffsets(
   return commitResponse(topics, (topic) => named[topic]?.error ?? errors.next().value ?? "NONE");
 }
 
-export function commitResponse(topics: Topics, errorOf: (topic: number) => ErrorName) {
+export function commitResponse(topics: Topics, errorOf: (topic: number) => ErrorName): Response {
   return {
     body: {
       topics: topics.map((topic, i) => ({
