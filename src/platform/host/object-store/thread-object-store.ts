@@ -22,8 +22,8 @@ export class ThreadObjectStore implements ObjectStore {
 
   put(key: string, bytes: Uint8Array): Promise<void> {
     if (types.isSharedArrayBuffer(bytes.buffer)) return this.#ask("put", [key, bytes]);
-    // Small buffers come from a pool, which must not be transferred.
-    const own = bytes.buffer.byteLength > Buffer.poolSize ? bytes : new Uint8Array(bytes);
+    // Small buffers come from a pool, which must not be transferred. In Node 26, it is slightly above `poolSize`.
+    const own = bytes.buffer.byteLength >= 2 * Buffer.poolSize ? bytes : new Uint8Array(bytes);
     return this.#ask("put", [key, own], [own.buffer as ArrayBuffer]);
   }
 
