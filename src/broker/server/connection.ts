@@ -3,7 +3,7 @@
  * connection only.
  *
  *   bytes ─▶ FrameSplitter ─┬▶ RequestQueue ─▶ dispatch ─▶ RequestQueue ─┬▶ bytes
- *                           └▶ a follower's TailFeed ────────────────────┘
+ *                           └▶ a follower's TailPusher ──────────────────┘
  */
 import { assert } from "../../platform/base/assert.js";
 import { SyncPromise } from "../../platform/base/sync-promise.js";
@@ -17,6 +17,7 @@ import type { Timer } from "../../platform/world/clock.js";
 import type { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import type { Connection, ConnectionEnd } from "../../platform/world/network.js";
 import { ConnectionOpening, principalOf } from "./connection-opening.js";
+import { type ClientSide, type ConnectionPhase, laterPhase, PHASES } from "./connection-phase.js";
 import { dispatch, type RejectionFacts } from "./dispatch.js";
 import { GroupCommit, ROUND_REQUESTS } from "./group-commit.js";
 import { apiKeyOf } from "./memory/per-api-budget-classes.js";
@@ -59,22 +60,12 @@ export class ClientConnection {
   #opening: ConnectionOpening | null;
   /** The tail replication feed, which is created when a follower sends its first report. */
   #tail: TailPusher | null = null;
+  #phase: ConnectionPhase = "open";
+  #client: ClientSide = "sending";
   /** True while `#run` is starting a request, so that a synchronous completion does not re-enter `#run`. */
   #isBeginning = false;
-  /** The connection is closed. */
-  #ended = false;
-  /** The client has reset the connection. It ends once the acks=0 requests that had arrived have begun. */
-  #isReset = false;
-  /** The client has half-closed the connection. */
-  #finishing = false;
-  /** A framing error occurred. Earlier requests still get their responses, and then the connection is closed. */
-  #broken = false;
-  /** A request was rejected, or `close` was called. No later request starts, but earlier ones get their responses. */
-  #rejected = false;
   /** Reading from the socket is paused. */
   #paused = false;
-  /** The connection is closing, and is waiting up to LINGER_MS for responses to be sent. */
-  #lingering = false;
   /** The send buffer is full. No request starts until it drains. */
   #congested = false;
   /** The number of active quota throttles. While throttled, the connection only sends responses (KIP-219). */
@@ -131,7 +122,7 @@ export class ClientConnection {
       onClose: (callback) => {
         this.#closers.add(callback);
         // The connection may have closed while the request was held.
-        if (this.#ended) services.world.clock.soon(() => this.#closers.delete(callback) && callback());
+        if (this.#phase === "closed") services.world.clock.soon(() => this.#closers.delete(callback) && callback());
         return () => this.#closers.delete(callback);
       },
       onNext: (callback) => {
@@ -143,7 +134,7 @@ export class ClientConnection {
     if (security.sasl !== null) this.#context.gate = this.#gate(security.sasl);
     connection.onData((chunk) => this.#receive(chunk));
     connection.onFinish(() => {
-      this.#finishing = true; // a half-closed client still gets its responses
+      if (this.#client === "sending") this.#client = "half-closed";
       this.#context.isFinished = true;
       this.#context.onFinish?.();
       this.#notifyNext();
@@ -168,7 +159,7 @@ export class ClientConnection {
         this.#splitter.limit(settings.number(FRAME_LIMIT), FRAME_LIMIT);
       },
       drop: () => this.close(),
-      isOpen: () => !this.#ended,
+      isOpen: () => this.#phase !== "closed",
     });
     this.#closers.add(() => gate.close());
     return gate;
@@ -192,18 +183,18 @@ export class ClientConnection {
   }
 
   close(): void {
-    this.#rejected = true;
-    if (!this.#isReset) return this.connection.destroy();
-    this.services.world.clock.soon(() => this.#ended || this.#end());
+    this.#phase = laterPhase(this.#phase, "rejecting");
+    if (this.#client !== "reset") return this.connection.destroy();
+    this.services.world.clock.soon(() => this.#phase === "closed" || this.#end());
   }
 
   #receive(chunk: Uint8Array): void {
-    if (this.#ended || this.#broken || this.#rejected) return;
+    if (PHASES[this.#phase] > PHASES.open) return;
     this.lastActiveMs = this.services.world.clock.nowMs();
     if (this.#opening?.isComplete === true) this.#opening = null;
-    if (this.#opening?.isForeign(chunk, this.#context) === true) this.#broken = true;
+    if (this.#opening?.isForeign(chunk, this.#context) === true) this.#phase = laterPhase(this.#phase, "unreadable");
     else this.#splitFrames(chunk);
-    if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
+    if (this.#tail === null || this.#queue.hasNext || this.#phase === "unreadable") this.#run();
   }
 
   #splitFrames(chunk: Uint8Array): void {
@@ -225,7 +216,7 @@ export class ClientConnection {
         { api: undefined, version: undefined, detail: error.message },
         "connection closed: invalid request",
       );
-      this.#broken = true;
+      this.#phase = laterPhase(this.#phase, "unreadable");
       this.#memory.requests.discardNext();
     }
   }
@@ -246,8 +237,7 @@ export class ClientConnection {
 
   get #mayBegin(): boolean {
     return (
-      !this.#ended &&
-      !this.#rejected &&
+      PHASES[this.#phase] < PHASES.rejecting &&
       !this.#congested &&
       this.#queue.hasFreeSlot &&
       !this.#memory.responses.isBacklogged
@@ -278,7 +268,7 @@ export class ClientConnection {
     }
     this.#notifyNext();
     this.#flush();
-    if (this.#ended) return;
+    if (this.#phase === "closed") return;
     const shouldPause = this.#queue.full || this.#congested || this.#isThrottled || requests.isDeferring;
     if (shouldPause === this.#paused) return;
     this.#paused = shouldPause;
@@ -313,7 +303,7 @@ export class ClientConnection {
   }
 
   #notifyNext(): void {
-    if (this.#onNext.size === 0 || (!this.#hasNext && !this.#finishing)) return;
+    if (this.#onNext.size === 0 || (!this.#hasNext && this.#client === "sending")) return;
     // The set is copied, because a callback may start a request that registers another callback.
     const callbacks = [...this.#onNext];
     this.#onNext.clear();
@@ -322,7 +312,7 @@ export class ClientConnection {
 
   #begin(held: RequestReservation, slot: Slot<Reply>, granted: Lease | null = null): void {
     const { world, replicas } = this.services;
-    if (this.#isReset && !isUnacknowledged(held)) return this.#complete(held, slot, NO_REPLY, granted);
+    if (this.#client === "reset" && !isUnacknowledged(held)) return this.#complete(held, slot, NO_REPLY, granted);
     const begun = dispatch(this.services, held.frame, {
       held,
       connection: this.#context,
@@ -356,8 +346,8 @@ export class ClientConnection {
       return this.services.world.own(repeated, "repeating a request");
     }
     this.#memory.finish(held);
-    if (this.#ended) return reply.release?.(); // the client is gone
-    if (reply.drop) this.#rejected = true;
+    if (this.#phase === "closed") return reply.release?.(); // the client is gone
+    if (reply.drop) this.#phase = laterPhase(this.#phase, "rejecting");
     if (reply.throttleMs > 0) this.#throttle(reply.throttleMs);
     this.#queue.respond(slot, reply);
   }
@@ -371,20 +361,21 @@ export class ClientConnection {
 
   /** Closes the connection, even if the client keeps its side open. Queued responses get LINGER_MS to be sent. */
   #drop(): void {
-    if (this.#isReset) return this.close();
-    this.#rejected = true;
+    if (this.#client === "reset") return this.close();
+    this.#phase = laterPhase(this.#phase, "rejecting");
     const { isStreaming } = this.#memory.responses;
-    if (!this.#lingering && !isStreaming && this.connection.queuedBytes() === 0) return this.connection.destroy();
+    if (this.#phase !== "lingering" && !isStreaming && this.connection.queuedBytes() === 0)
+      return this.connection.destroy();
     if (!isStreaming) this.connection.finish();
-    if (this.#lingering) return;
-    this.#lingering = true;
+    if (this.#phase === "lingering") return;
+    this.#phase = "lingering";
     const timer = this.services.world.clock.after(LINGER_MS, () => this.close());
     this.#closers.add(() => timer.cancel());
   }
 
   #flush(): void {
-    if (this.#ended) return;
-    if (this.#lingering) return this.#drop();
+    if (this.#phase === "closed") return;
+    if (this.#phase === "lingering") return this.#drop();
     const { responses } = this.#memory;
     const replies = this.#queue.ready();
     for (const reply of replies) {
@@ -398,10 +389,10 @@ export class ClientConnection {
       reply.trace?.sent();
       if (!responses.send(reply)) this.#congested = true;
     }
-    if (this.#isReset && !this.#hasNext) return this.close();
+    if (this.#client === "reset" && !this.#hasNext) return this.close();
     if (this.busy) return;
-    if (this.#broken) this.#drop();
-    else if (this.#finishing) this.connection.finish();
+    if (this.#phase === "unreadable") this.#drop();
+    else if (this.#client === "half-closed") this.connection.finish();
   }
 
   #throttle(ms: number): void {
@@ -420,15 +411,17 @@ export class ClientConnection {
    * clients retry, and running them would only cause duplicates.
    */
   #onSocketEnd(end: ConnectionEnd): void {
-    if (end === "closed" || this.#rejected || !this.#queue.waiting.some(isUnacknowledged)) return this.#end();
-    this.#isReset = this.#context.isFinished = true;
+    const isRejecting = PHASES[this.#phase] >= PHASES.rejecting;
+    if (end === "closed" || isRejecting || !this.#queue.waiting.some(isUnacknowledged)) return this.#end();
+    this.#client = "reset";
+    this.#context.isFinished = true;
     this.#congested = false;
     this.#run();
   }
 
   #end(): void {
-    assert(!this.#ended, "a connection ends once");
-    this.#ended = true;
+    assert(this.#phase !== "closed", "a connection ends once");
+    this.#phase = "closed";
     this.#context.isFinished = true;
     this.#cancelRoundTimer();
     this.#memory.close(this.#queue.waiting);
