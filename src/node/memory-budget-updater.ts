@@ -2,7 +2,7 @@
 import { describeShare, isOverLimit, REJECTING_MS } from "../broker/server/describe-memory-pressure.js";
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
 import type { Timer } from "../platform/world/clock.js";
-import type { MemoryShare } from "../platform/world/memory-budget.js";
+import type { MemoryRejection, MemoryShare } from "../platform/world/memory-budget.js";
 import type { World } from "../platform/world/world.js";
 
 /** The budget is also refreshed periodically, because replicas open and close some time after a metadata change. */
@@ -15,14 +15,13 @@ export function watchMemory(
 ): Timer {
   for (const share of Object.values(memoryBudget.shares)) {
     let loggedMs = -Infinity;
-    share.onRejection = (client) => {
-      const atMs = clock.nowMs();
-      share.lastRejection = { client, atMs };
+    const onRejection = ({ atMs }: MemoryRejection) => {
       if (atMs - loggedMs < REJECTING_MS) return;
       loggedMs = atMs;
       const { isRejecting: _, ...facts } = describeShare(share, true);
       logger.warn({ event: "memory-share-full", ...facts }, "memory budget exhausted: rejecting requests");
     };
+    share.observeRejections({ nowMs: () => clock.nowMs(), onRejection });
   }
   const refresh = () => {
     // A fenced broker counts too: it has to catch up when it returns.

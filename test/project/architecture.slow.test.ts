@@ -2,6 +2,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
+import { checkFileNames } from "./architecture/check-file-names.js";
 import {
   checkCommentWidths,
   checkCycles,
@@ -116,6 +117,7 @@ describe("the source tree", () => {
     ).toEqual([]);
   });
   test("keeps files within the length limit", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
+  test("names a file with one class after its main export", () => expect(checkFileNames(sources)).toEqual([]));
   test("wraps comments at 120 columns", () => expect(checkCommentWidths(sources, 120)).toEqual([]));
 });
 
@@ -365,6 +367,20 @@ describe("the rules themselves", () => {
     ['f("// a long string");', 0],
   ])("detect a comment that exceeds the column limit: %j", (text, complaints) =>
     expect(checkCommentWidths(one(text), 10)).toHaveLength(complaints),
+  );
+
+  test.each([
+    ["tail-pusher", "export class TailPusher {}", 0],
+    ["coordinator", "export class GroupCoordinator {}", 0],
+    ["push-records", "export class TailPusher {}", 1],
+    ["tail-pusher", "export class Pusher {}", 1],
+    ["parse", "export class PatternError extends Error {}\nexport function read() {}", 0],
+    ["parse", "export class PatternError extends Error {}", 1],
+    ["build-batch", "export class Section {}\nexport function buildBatch(records) {}", 0],
+    ["batch-builder", "export class Section {}\nexport function buildBatch(records) {}", 1],
+    ["pair", "export class Left {}\nexport class Right {}", 0],
+  ])("compare the name of %s.ts with its exports: %j", (name, text, complaints) =>
+    expect(checkFileNames(one(text, `src/broker/${name}.ts`))).toHaveLength(complaints),
   );
 
   test("detect a file that exceeds its length limit", () => {

@@ -22,42 +22,29 @@
  * wait (log-task-queue.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/branded-id-types.js";
-import { unlessExhausted } from "../../platform/world/full-disk.js";
-import type { Slice } from "../../platform/world/time-slices.js";
-import type { BatchHeader } from "../../protocol/records/batch.js";
-import { LogAppender } from "./append/log-appender.js";
-import { LogWriter } from "./append/log-writer.js";
 import { LogCompaction } from "./compact/log-compaction.js";
-import type { CompactionParts } from "./compact/types.js";
-import { LogStart } from "./delete/log-start.js";
 import type { SegmentFacts } from "./delete/retention.js";
 import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
 import type { DiskSpaceState } from "./directory/free-space-levels.js";
-import { DerivedFiles } from "./files/derived-files.js";
 import { partitionDirName } from "./files/file-names.js";
-import { LogSaver } from "./files/log-saver.js";
 import { inspectLog } from "./inspect-log.js";
-import { LogCloser } from "./log-closer.js";
-import { LogTaskQueue } from "./log-task-queue.js";
-import { LogState } from "./log-state.js";
+import type { LogState } from "./log-state.js";
 import type { Pacer } from "./pace/background-io-pacer.js";
-import type { AbortedTransaction } from "./producers/aborted-transaction-index-format.js";
-import { isDuplicate } from "./producers/sequence-and-epoch-checks.js";
 import { readNow } from "./read/pooled-buffer-reads.js";
-import { findAllAborted } from "./read/find-aborted.js";
-import { IndexVerifier } from "./read/index-verifier.js";
 import type { PlanOptions } from "./read/locate-batches-to-read.js";
 import { ReadPlanner } from "./read/read-planner.js";
-import { findMaxTimestamp, findTimestamp } from "./read/find-offset-by-timestamp.js";
+import { TimestampSearch } from "./read/timestamp-search.js";
+import { createLogParts, type LogParts } from "./log-parts.js";
+import { maintainLog, type MaintenanceOptions } from "./maintain-log.js";
+import { LogProducers } from "./producers/log-producers.js";
 import { LogRepair } from "./repair/log-repair.js";
 import type { RecoveredLog } from "./recover/recovered-log.js";
 import { completePointAt, resumePointAt, type ResumeOptions, type ResumePoint } from "./resume-point.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
-import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
-import type { RecoveryReport, TieredRange, TimestampHit } from "./types.js";
+import type { RecoveryReport, TieredRange, TransactionEnd } from "./types.js";
 
 export * from "./types.js";
 
@@ -79,17 +66,12 @@ export class PartitionLog implements CheckpointedLog {
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
   readonly repair: LogRepair;
+  readonly producers: LogProducers;
+  readonly timestamps: TimestampSearch;
   /** Internal to log/, which a lint rule enforces. */
-  readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
-  readonly #services: DirectoryServices;
+  readonly parts: LogParts;
   readonly #state: LogState;
-  readonly #queue: LogTaskQueue;
-  readonly #saver: LogSaver;
-  readonly #writer: LogWriter;
-  readonly #appender: LogAppender;
-  readonly #logStart: LogStart;
   readonly #truncation: Truncation;
-  readonly #closer: LogCloser;
   readonly #planner: ReadPlanner;
 
   constructor(shared: DirectoryServices, options: PartitionLogOptions, recovered: RecoveredLog) {
@@ -98,43 +80,26 @@ export class PartitionLog implements CheckpointedLog {
     this.topicId = options.topicId;
     this.key = partitionDirName(options.topic, options.partition);
     this.recovery = recovered.report;
-    // A private copy, because a move to another log directory replaces its properties.
-    const services = (this.#services = { ...shared });
-    const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
-    const files = new DerivedFiles(services, options.directory, recovered.snapshots);
-    const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
-    const taskQueue = (this.#queue = new LogTaskQueue(state, () => this.#closer.giveUp()));
-    const appender = (this.#appender = new LogAppender(services, state, files, writer, this));
-    const logStart = (this.#logStart = new LogStart(services, state, files, writer, taskQueue, recovered.startMarker));
-    this.#saver = new LogSaver(services, state, files);
-    this.#closer = new LogCloser(state, writer, appender, this.#saver);
+    this.parts = createLogParts(shared, this, options, recovered);
+    const { services, state, files, writer, logStart, taskQueue, checks } = this.parts;
+    this.#state = state;
     this.#truncation = new Truncation(services, state, files, writer, logStart, taskQueue, (at) =>
       this.repair.mark(at),
     );
-    const checks = new IndexVerifier(state, taskQueue);
     this.#planner = new ReadPlanner(state, checks);
-    this.parts = {
-      services,
-      state,
-      files,
-      writer,
-      taskQueue,
-      appender,
-      logStart,
-      checks,
-      alone: taskQueue.whileOpen.bind(taskQueue),
-    };
+    this.producers = new LogProducers(services, state);
+    this.timestamps = new TimestampSearch(checks);
     this.compaction = new LogCompaction(this.parts);
     this.repair = new LogRepair(this.parts, this.compaction, this.topicId);
   }
 
   get space(): DiskSpaceState {
-    return this.#services.diskSpace;
+    return this.parts.services.diskSpace;
   }
 
   /** Paces background I/O in the log's current log directory. */
   get pacer(): Pacer {
-    return this.#services.pacer;
+    return this.parts.services.pacer;
   }
 
   // These getters cast without validation: the offsets come from validated batches, and are read dozens of times per
@@ -169,7 +134,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Records below this offset survive a process crash, though not necessarily a power loss. */
   get keptEnd(): Offset {
-    return this.#writer.writing.file.heldBytes > 0 ? this.durableEnd : this.writtenEnd;
+    return this.parts.writer.writing.file.heldBytes > 0 ? this.durableEnd : this.writtenEnd;
   }
 
   /** Records below this offset are synced to disk. */
@@ -211,12 +176,12 @@ export class PartitionLog implements CheckpointedLog {
    * Whether a slow or hung disk has filled the write queue, so that senders must wait. `onProgress` reports changes.
    */
   get isWriteQueueFull(): boolean {
-    return this.#writer.isQueueFull;
+    return this.parts.writer.isQueueFull;
   }
 
   /** The bytes that were accepted but are still in the write queue. */
   get queuedBytes(): number {
-    return this.#writer.queuedBytes;
+    return this.parts.writer.queuedBytes;
   }
 
   get isClosed(): boolean {
@@ -235,7 +200,7 @@ export class PartitionLog implements CheckpointedLog {
    * (`onProgress`). A rejected batch is not written.
    */
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
-    return this.#appender.appendAsLeader(batch, options);
+    return this.parts.appender.appendAsLeader(batch, options);
   }
 
   /**
@@ -246,7 +211,12 @@ export class PartitionLog implements CheckpointedLog {
    * @throws LogError "corrupt-batch", "not-contiguous"
    */
   appendAsFollower(batches: Uint8Array, options: FollowerAppend): Offset {
-    return this.#appender.appendAsFollower(batches, options);
+    return this.parts.appender.appendAsFollower(batches, options);
+  }
+
+  /** Appends a transaction marker, even if no transaction is open, because the coordinator may repeat a marker. */
+  appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
+    return this.parts.appender.appendEnd(end, options);
   }
 
   /**
@@ -254,12 +224,12 @@ export class PartitionLog implements CheckpointedLog {
    * a new leader.
    */
   beginEpoch(epoch: Epoch): void {
-    this.#appender.beginEpoch(epoch);
+    this.parts.appender.beginEpoch(epoch);
   }
 
   /** Requests a sync of all accepted batches. `onProgress` reports its completion. Concurrent requests are merged. */
   requestSync(): void {
-    if (!this.#state.closed) this.#writer.requestSync();
+    if (!this.#state.closed) this.parts.writer.requestSync();
   }
 
   /**
@@ -267,7 +237,7 @@ export class PartitionLog implements CheckpointedLog {
    * `durableEnd` or `start` changes.
    */
   onProgress(listener: () => void): void {
-    this.#writer.onProgress(listener);
+    this.parts.writer.onProgress(listener);
   }
 
   // ---- reads
@@ -287,7 +257,7 @@ export class PartitionLog implements CheckpointedLog {
    * @throws LogError "corrupt-batch"
    */
   readNow(plan: ReadPlan): LentBytes {
-    return readNow(plan, this.#services.buffers);
+    return readNow(plan, this.parts.services.buffers);
   }
 
   /** Reads through the thread pool, for segments that may be cold. @throws LogError "corrupt-batch" */
@@ -311,89 +281,6 @@ export class PartitionLog implements CheckpointedLog {
     return this.#state.epochs.epochAt(at);
   }
 
-  /** First offset below `upTo` whose timestamp >= `timestampMs`; null without one. */
-  async findTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampHit | null> {
-    return findTimestamp(this.parts.checks, timestampMs, upTo);
-  }
-
-  /** First offset below `upTo` with the largest timestamp; null without one. */
-  async findMaxTimestamp(upTo: Offset): Promise<TimestampHit | null> {
-    return findMaxTimestamp(this.parts.checks, upTo);
-  }
-
-  /** Loads the segments' largest timestamps ahead of the first search by time, while `shouldContinue` holds. */
-  preloadTimestamps(shouldContinue: () => boolean): Promise<void> {
-    return this.parts.checks.preload(shouldContinue);
-  }
-
-  /** Rebuilds a segment's indexes if a search by time would skip one of these consecutive batches. */
-  verifyTimeIndex(batches: readonly BatchHeader[]): Promise<void> {
-    return this.parts.checks.verifyTimes(batches);
-  }
-
-  // ---- producers and transactions
-
-  get producerCount(): number {
-    return this.#state.producers.size;
-  }
-
-  /** A producer that has written nothing from this offset on has expired. Null if all producers have. */
-  get expiredBelow(): number | null {
-    return this.producerCount === 0 ? null : this.#state.producers.expiredBelow;
-  }
-
-  hasProducer(producerId: bigint): boolean {
-    return this.#state.producers.has(producerId);
-  }
-
-  /** Whether this is one of its producer's last five batches. */
-  hasBatch(header: BatchHeader): boolean {
-    return isDuplicate(header, this.#state.producers.get(header.producerId));
-  }
-
-  /** Frees the memory of expired producers without waiting for `maintain`. */
-  expireProducers(slice: Slice, nowMs: number, expirationMs: number): Promise<void> {
-    return this.#state.producers.expireInSlices(slice, nowMs, expirationMs);
-  }
-
-  /**
-   * Returns the first offset of the earliest transaction that is open or whose marker is not yet below `highWatermark`,
-   * or null. Call it whenever the high watermark advances, even on followers, because it also discards completed
-   * transactions.
-   */
-  unstableFrom(highWatermark: Offset): Offset | null {
-    const first = this.#state.producers.transactions.unstableFrom(highWatermark);
-    return first === null ? null : offset(Math.max(first, this.#state.start));
-  }
-
-  /** Whether the producer has an open transaction in this log and epoch, so that its batches need no verification. */
-  isInTransaction(producerId: bigint, producerEpoch: number): boolean {
-    return this.#state.producers.isInTransaction(producerId, producerEpoch);
-  }
-
-  /**
-   * Called before the producer's coordinator is asked whether its transaction may write here. Pass the guard to
-   * `appendAsLeader`.
-   */
-  beginVerification(producer: VerifiedProducer): VerificationGuard {
-    return this.#state.producers.guards.begin(producer, this.#services.world.clock.wallMs());
-  }
-
-  /** Appends a transaction marker, even if no transaction is open, because the coordinator may repeat a marker. */
-  appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
-    return this.#appender.appendEnd(end, options);
-  }
-
-  /** All producers with an open transaction, and up to `max` others. */
-  producers(max?: number): Iterable<ProducerState> {
-    return this.#state.producers.describe(max);
-  }
-
-  /** Aborted transactions that overlap [from, upTo). May block on the disk. @throws LogError "corrupt-batch" */
-  abortedIn(from: Offset, upTo: Offset): readonly AbortedTransaction[] {
-    return this.#services.searches.now(findAllAborted(this.#state, from, upTo));
-  }
-
   // ---- truncation and retention
 
   /**
@@ -414,7 +301,7 @@ export class PartitionLog implements CheckpointedLog {
    * it. On a full disk, `durableStart` may follow later.
    */
   raiseStart(to: Offset): Promise<void> {
-    return this.#queue.run(() => this.#logStart.raise(to, () => this.#appender.roll()));
+    return this.parts.taskQueue.run(() => this.parts.logStart.raise(to, () => this.parts.appender.roll()));
   }
 
   /** Oldest first; the last is the active one. */
@@ -426,12 +313,12 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Rolls the active segment, so that it can be deleted. */
   closeSegment(): Promise<void> {
-    return this.#queue.unlessWaiting(() => this.#logStart.closeSegment(() => this.#appender.roll()));
+    return this.parts.taskQueue.unlessWaiting(() => this.parts.logStart.closeSegment(() => this.parts.appender.roll()));
   }
 
   /** Like `raiseStart`, but also deletes the segment files before it resolves. */
   deleteBelow(to: Offset): Promise<void> {
-    return this.#queue.unlessWaiting(() => this.#logStart.deleteBelow(to));
+    return this.parts.taskQueue.unlessWaiting(() => this.parts.logStart.deleteBelow(to));
   }
 
   /** Applies new settings to subsequent operations. */
@@ -439,33 +326,8 @@ export class PartitionLog implements CheckpointedLog {
     this.#state.configure(settings);
   }
 
-  /**
-   * Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called
-   * periodically.
-   */
-  async maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
-    if (!(await this.#logStart.verifyExpired(this.parts.checks, options.nowMs, (at) => this.repair.mark(at)))) return;
-    return this.#queue.unlessWaiting(async () => {
-      await this.#saver.expireProducers(options.nowMs);
-      if (this.#state.closed) return;
-      const { active, settings } = this.#state;
-      const { diskSpace } = this.#services;
-      this.repair.age();
-      const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
-      if (active.bytes > 0 && ageMs > settings.segmentMs && !diskSpace.isFull) this.#appender.roll();
-      if (settings.cleanupDelete && this.#state.tiered === null && !this.repair.holdsStart)
-        await this.#logStart.applyRetention(options, () => this.#appender.roll());
-      else this.#logStart.dropSegments();
-      if (this.#writer.isFree && !diskSpace.isFull) await unlessExhausted(() => this.#saver.saveIndexes());
-    });
-  }
-
-  /**
-   * Lets producers that have written nothing from `since` on continue with any sequence. Used when a log was rolled
-   * back to that offset while its producers kept running.
-   */
-  forgetSequences(since: number): void {
-    this.#state.producers.forgetSequences(since);
+  maintain(options: MaintenanceOptions): Promise<void> {
+    return maintainLog(this.parts, this.repair, options);
   }
 
   // ---- tiered storage
@@ -477,12 +339,14 @@ export class PartitionLog implements CheckpointedLog {
 
   /** The segments, with the timestamps that `maintain` has verified. */
   retentionFacts(): readonly SegmentFacts[] {
-    return this.#logStart.retentionFacts();
+    return this.parts.logStart.retentionFacts();
   }
 
   /** Like `raiseStart`, but skipped if the log is closed or waiting for disk space. */
   dropLocal(to: number): Promise<void> {
-    return this.#queue.unlessWaiting(() => this.#logStart.raise(to).then(() => this.#logStart.dropSegments()));
+    return this.parts.taskQueue.unlessWaiting(() =>
+      this.parts.logStart.raise(to).then(() => this.parts.logStart.dropSegments()),
+    );
   }
 
   /**
@@ -503,7 +367,7 @@ export class PartitionLog implements CheckpointedLog {
   // ---- checkpoints and closing
 
   saveForCheckpoint(): Promise<void> {
-    return this.#queue.unlessWaiting(() => this.#saver.saveForCheckpoint());
+    return this.parts.taskQueue.unlessWaiting(() => this.parts.saver.saveForCheckpoint());
   }
 
   /**
@@ -511,33 +375,33 @@ export class PartitionLog implements CheckpointedLog {
    * closes the log as a crash would.
    */
   stopWaiting(): void {
-    this.#queue.stopWaiting();
+    this.parts.taskQueue.stopWaiting();
   }
 
   /** Syncs the log, saves its derived files, and closes it. On a full disk, unwritten batches are dropped. */
   close(): Promise<void> {
     this.stopWaiting();
-    return this.#queue.whileOpen(() => this.#closer.close());
+    return this.parts.taskQueue.whileOpen(() => this.parts.closer.close());
   }
 
   /** Closes the log without saving, because its directory is about to be renamed. */
   abandon(): Promise<void> {
     this.stopWaiting();
-    const ended = this.#closer.abandon();
+    const ended = this.parts.closer.abandon();
     ended.catch(() => undefined); // it may fail before the serial queue awaits it
-    return this.#queue.run(() => ended.then(() => this.#closer.stop()));
+    return this.parts.taskQueue.run(() => ended.then(() => this.parts.closer.stop()));
   }
 
   inspect() {
-    return { ...inspectLog(this.#state), queuedBytes: this.#writer.queuedBytes };
+    return { ...inspectLog(this.#state), queuedBytes: this.parts.writer.queuedBytes };
   }
 
   #truncating(work: () => Promise<void>): Promise<void> {
-    return this.#queue.whileOpen(async () => {
+    return this.parts.taskQueue.whileOpen(async () => {
       this.#state.beginTruncation();
       await work();
       this.#state.finishTruncation();
-      this.#services.checkpoints.changed(this);
+      this.parts.services.checkpoints.changed(this);
     });
   }
 }

@@ -173,7 +173,7 @@ export class LocalReplicas {
     for (const log of logs.filter(({ segments }) => segments.length > 1))
       await this.parts.directories.attend(
         log,
-        log.preloadTimestamps(() => !this.#closed),
+        log.timestamps.preload(() => !this.#closed),
       );
   }
 

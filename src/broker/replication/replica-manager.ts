@@ -381,13 +381,13 @@ export class ReplicaManager {
   /** Handles DescribeProducers for one partition, on its leader or a follower. */
   describeProducers(which: PartitionRef, max?: number): Outcome<readonly ProducerState[]> {
     const found = this.#replicas.findLeader(which);
-    if (found.ok) return { ok: true, value: [...found.replica.log.producers(max)] };
+    if (found.ok) return { ok: true, value: [...found.replica.log.producers.describe(max)] };
     const { image } = this.parts.coordination;
     const topicId = "topicId" in which ? which.topicId : image.topic(which.topic)?.id;
     const followed = topicId === undefined ? undefined : this.#replicas.get(keyOf(topicId, which.partition));
     return followed === undefined
       ? { ok: false, error: found.error }
-      : { ok: true, value: [...followed.log.producers(max)] };
+      : { ok: true, value: [...followed.log.producers.describe(max)] };
   }
 
   /** The open transactions in all partitions led here. */

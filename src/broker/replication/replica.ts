@@ -153,7 +153,7 @@ export class Replica {
 
   /** The last stable offset: the end of what read_committed consumers receive. */
   get lastStable(): Offset {
-    const open = this.log.unstableFrom(this.highWatermark);
+    const open = this.log.producers.unstableFrom(this.highWatermark);
     return open === null ? this.highWatermark : toOffset(Math.min(open, this.highWatermark));
   }
 
@@ -302,7 +302,7 @@ export class Replica {
     if (this.role.name === "leader") {
       if (this.log.writtenEnd > this.#writtenEnd) onOwnAppend(this.role.view, this.#writtenEnd, this.parts.nowMs());
       advanceHighWatermark(this.role.view, this.countedEnd);
-      this.log.unstableFrom(this.highWatermark);
+      this.log.producers.unstableFrom(this.highWatermark);
       this.check();
     } else this.#advanceFollower();
     this.#writtenEnd = this.log.writtenEnd;
@@ -365,7 +365,7 @@ export class Replica {
     const next = Math.min(this.#leaderHighWatermark, this.countedEnd);
     if (next <= this.#mark) return false;
     this.#mark = next;
-    this.log.unstableFrom(toOffset(next));
+    this.log.producers.unstableFrom(toOffset(next));
     return true;
   }
 

@@ -53,10 +53,7 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
 }
 
 function limitText(share: MemoryShare): string {
-  const { source, limitBytes, maxBytes } = share;
-  const isShared =
-    typeof source !== "number" && share.fixedBytes === null && limitBytes < Math.min(maxBytes, 0.9 * source.limitBytes);
-  const loweredBy = share.loweredBy ?? (isShared ? "other kinds of state" : null);
+  const { loweredBy } = share;
   const reserve = share.weight > 1 ? ", including a reserve for failovers" : "";
   return `${sizeText(share.limitBytes)}${loweredBy === null ? "" : `, lowered by ${loweredBy}`}${reserve}`;
 }

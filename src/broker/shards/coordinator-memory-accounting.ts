@@ -121,7 +121,7 @@ export class CoordinatorMemory {
     const { hosted, replicas } = this.#placement;
     // The cap applies after a restart, when a broker leads so few partitions that one large group would skew the
     // estimate.
-    this.share.weight = Math.max(1, Math.min(replicas + 1, hosted / Math.max(1, this.shards.size)));
+    this.share.setWeight(Math.max(1, Math.min(replicas + 1, hosted / Math.max(1, this.shards.size))));
   }
 }
 

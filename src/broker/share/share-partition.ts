@@ -351,7 +351,7 @@ export class SharePartition {
     const { "share-sessions": own, "share-state": stored } = this.world.memoryBudget.shares;
     if (fits(own, "growth", null) && fits(stored, "growth", null)) return;
     this.#nextOffset = Infinity;
-    own.waits++;
+    own.noteWait();
   }
 
   #count(): void {

@@ -150,7 +150,7 @@ export class BlockCache {
     block.reader.held.delete(block);
     block.reader.queued.add(block);
     this.#admit("finished");
-    if (block.reader.queued.has(block)) this.bucket.share.waits++;
+    if (block.reader.queued.has(block)) this.bucket.share.noteWait();
   }
 
   #admit(takes: Takes): void {

@@ -21,7 +21,7 @@ export async function searchTiers(source: BlockSource, search: TimeSearch): Prom
   const { log } = source.replica;
   const { timestampMs } = search;
   const upTo = offset(search.upTo);
-  const local = await (timestampMs === "max" ? log.findMaxTimestamp(upTo) : log.findTimestamp(timestampMs, upTo));
+  const local = await (timestampMs === "max" ? log.timestamps.findMax(upTo) : log.timestamps.find(timestampMs, upTo));
   const { row } = source;
   const end = Math.min(log.start, upTo);
   const fromMs = timestampMs === "max" ? (local?.timestampMs ?? 0) : timestampMs;

@@ -28,7 +28,7 @@ export function markersFit(
   return partitions.every(({ topic, partition }) => {
     const topicId = image.topic(topic)?.id;
     const log = topicId && replicas.replica(topicId, partition)?.log;
-    if (!log || log.producerCount < PARTITION_ENTRIES_MIN || log.hasProducer(producerId)) return true;
-    return Math.max(fill, log.producerCount / PARTITION_ENTRIES_MAX) < fillMax;
+    if (!log || log.producers.count < PARTITION_ENTRIES_MIN || log.producers.has(producerId)) return true;
+    return Math.max(fill, log.producers.count / PARTITION_ENTRIES_MAX) < fillMax;
   });
 }

@@ -89,7 +89,7 @@ export class MemoryPool {
   /** Calls `resume` once `admits` is true. @returns a function that leaves the queue */
   wait(waiter: Waiter): () => void {
     this.#waiters.add(waiter);
-    this.share.waits++;
+    this.share.noteWait();
     this.#wakeSoon();
     this.options.onPressure?.();
     return () => void this.#waiters.delete(waiter);

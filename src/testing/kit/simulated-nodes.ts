@@ -174,7 +174,7 @@ export class SimulatedNodes {
    * repeated after a broker starts, because it reloads the sequences from disk.
    */
   forgetSequences(): void {
-    for (const { key, log } of this.replicas) log.forgetSequences(this.restoredEnds.get(key) ?? 0);
+    for (const { key, log } of this.replicas) log.producers.forgetSequences(this.restoredEnds.get(key) ?? 0);
   }
 
   // ---- waiting

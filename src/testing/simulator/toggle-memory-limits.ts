@@ -14,7 +14,7 @@ export function limitState({ sim, cluster, plan }: Run): void {
     for (const node of cluster.nodes) {
       const budget = node.current?.broker?.services.world.memoryBudget;
       if (budget === undefined) continue;
-      for (const name of SHARE_NAMES.filter(isReplicated)) budget.shares[name].fixedBytes = tiny[name] ?? null;
+      for (const name of SHARE_NAMES.filter(isReplicated)) budget.shares[name].limitBytes = tiny[name] ?? null;
     }
   };
   const { shares } = plan.memory;

@@ -1,7 +1,7 @@
 /**
  * The data that the steps of a takeover exchange. All of it is plain data, which is sent between nodes and stored.
  *
- *   each node         scans Kafka's files, read-only                 ─▶ NodeSurvey
+ *   each node         scans Kafka's files, read-only                 ─▶ NodeInventory
  *   the coordinator   evaluates all scan results                     ─▶ TakeoverPlan, or rejections
  *   each node         builds its directories next to Kafka's files   ─▶ NodeBuilt
  *   the coordinator   stores the first metadata image in its quorum, after which the nodes start normally

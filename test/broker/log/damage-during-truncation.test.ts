@@ -78,7 +78,7 @@ function threeAborts(log: PartitionLog): void {
     const asked = { producerId: id, producerEpoch: 0, epochRises: false };
     const at = { epoch: epoch(1), nowMs: NOW };
     const records = batch({ producer: { id, epoch: 0, sequence: 0 }, transactional: true });
-    log.appendAsLeader(records, { ...at, origin: "client", guard: log.beginVerification(asked) });
+    log.appendAsLeader(records, { ...at, origin: "client", guard: log.producers.beginVerification(asked) });
     log.appendEnd({ ...asked, commit: false, coordinatorEpoch: 0 }, at);
   }
 }
@@ -90,7 +90,7 @@ test.each(["repair", "restart"])("a corrupt transaction index is truncated, and 
   machine.disk.damage(pathOf("txnindex"), { is: "flipped", positions: [5], bit: 1 });
   await log.truncateTo(offset(4));
   expect([log.end, log.repair.ranges.length]).toEqual([4, 1]);
-  expect(() => log.abortedIn(log.start, log.end)).toThrow();
+  expect(() => log.producers.abortedIn(log.start, log.end)).toThrow();
   if (how === "repair") {
     await log.repair.locate();
     await log.repair.replay(log.start);
@@ -100,7 +100,7 @@ test.each(["repair", "restart"])("a corrupt transaction index is truncated, and 
     machine.crash();
     log = await start();
   }
-  expect(log.abortedIn(log.start, log.end).map(({ firstOffset }) => Number(firstOffset))).toEqual([0, 2]);
+  expect(log.producers.abortedIn(log.start, log.end).map(({ firstOffset }) => Number(firstOffset))).toEqual([0, 2]);
 });
 
 test.each([{ is: "removed" }, { is: "unreadable", from: 0, end: 1 }] as const)(

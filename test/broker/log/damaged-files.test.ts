@@ -80,7 +80,7 @@ test("a log that has lost its newest file forgets the sequence numbers in it", a
     const disk = copyOf(model);
     for (const path of disk.names(FOLDER).map((name) => `${FOLDER}/${name}`)) if (isRemoved(path)) disk.remove(path);
     const { log } = await opened(model, disk);
-    return [...log.producers()].map(({ lastSequence }) => lastSequence);
+    return [...log.producers.describe()].map(({ lastSequence }) => lastSequence);
   };
   const isNewest = (path: string) => path === pathsOf(model).at(-1);
   expect(await sequenceWithout(isNewest)).toEqual(

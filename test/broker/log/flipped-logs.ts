@@ -76,12 +76,12 @@ function batchesOf(kind: Kind): Uint8Array[] {
 
 /** Returns the state that the log derives from its batches. */
 export function factsOf(log: PartitionLog): unknown {
-  const producers = [...log.producers()].map(({ producerId, lastSequence, openSince }) => [
+  const producers = [...log.producers.describe()].map(({ producerId, lastSequence, openSince }) => [
     producerId,
     lastSequence,
     openSince,
   ]);
-  return { epochs: log.inspect().epochs, aborted: log.abortedIn(log.start, log.end), producers };
+  return { epochs: log.inspect().epochs, aborted: log.producers.abortedIn(log.start, log.end), producers };
 }
 
 export async function modelOf(kind: Kind, stop: Stop): Promise<Model> {
@@ -177,8 +177,8 @@ export function readEverywhere(log: PartitionLog, batches: readonly Batch[], tur
 export async function search(log: PartitionLog, batches: readonly Batch[], wanted: readonly Batch[]): Promise<number> {
   const last = batches.at(-1) as Batch;
   const hits = await Promise.allSettled([
-    ...wanted.map(({ maxTimestamp }) => log.findTimestamp(maxTimestamp, log.end)),
-    log.findMaxTimestamp(log.end),
+    ...wanted.map(({ maxTimestamp }) => log.timestamps.find(maxTimestamp, log.end)),
+    log.timestamps.findMax(log.end),
   ]);
   for (const [i, { maxTimestamp, baseOffset, leaderEpoch }] of [...wanted, last].entries()) {
     const hit = hits[i];

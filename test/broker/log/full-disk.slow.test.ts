@@ -135,7 +135,7 @@ class Life {
     const newest = [...history.last(log.end).values()].filter((one) => one.offset >= log.start);
     expect(committed, where).toEqual(expect.arrayContaining(newest));
     const aborts = [...markers].flatMap(([at, type]) => (type === "abort" ? [at] : []));
-    const indexed = log.abortedIn(log.start, log.end).map(({ lastOffset }) => lastOffset);
+    const indexed = log.producers.abortedIn(log.start, log.end).map(({ lastOffset }) => lastOffset);
     expect(indexed, where).toEqual(expect.arrayContaining(aborts.filter((at) => hasData(records, at))));
     await this.sim.close();
     return directory.cleanShutdown;

@@ -201,17 +201,17 @@ describe.each(PARTITIONS)("$folder", (which) => {
 test("txn-0: start, end, last stable offset, aborted transactions and epochs are Kafka's", async () => {
   const { log } = await opened(PARTITIONS[0], () => true);
   const expected = expectedOf("disk/txn-0");
-  expect([log.start, log.end, log.unstableFrom(log.end)]).toEqual([
+  expect([log.start, log.end, log.producers.unstableFrom(log.end)]).toEqual([
     expected.logStartOffset,
     expected.logEndOffset,
     expected.lastStableOffset,
   ]);
   expect(
-    log
+    log.producers
       .abortedIn(offset(0), log.end)
       .map((one) => ({ producerId: Number(one.producerId), firstOffset: one.firstOffset })),
   ).toEqual(expected.abortedTransactionsFromZero?.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })));
-  expect(log.abortedIn(offset(23), offset(26))).toEqual([]);
+  expect(log.producers.abortedIn(offset(23), offset(26))).toEqual([]);
   expect(log.inspect().epochs).toEqual([
     { epoch: 0, start: 0 },
     { epoch: 3, start: 17 },

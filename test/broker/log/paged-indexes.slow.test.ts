@@ -78,7 +78,7 @@ test("a start, a retention check and a search by time read a fraction of the ind
   const { log, read } = await start(await stored(5_500), { retentionMs: DAY_MS });
   await log.maintain({ nowMs: NOW, upTo: log.end });
   expect(read.indexBytes).toBeLessThan(KIB);
-  expect((await log.findTimestamp(NOW + 4_500, log.end))?.offset).toBe(4_500);
+  expect((await log.timestamps.find(NOW + 4_500, log.end))?.offset).toBe(4_500);
   expect(read.indexBytes).toBeLessThan(5 * KIB); // of 110 KiB in total
   expect(read.blocking).toBe(0);
 });
@@ -191,7 +191,7 @@ describe.each(["index", "timeindex"])("a .%s file", (suffix) => {
     expect(log.start).toBe(0);
     for (let at = 1; at < 1_490; at += 71) {
       expect(await fetch(log, at)).toEqual(tenFrom(at));
-      expect((await log.findTimestamp(NOW + at, log.end))?.offset).toBe(at);
+      expect((await log.timestamps.find(NOW + at, log.end))?.offset).toBe(at);
     }
     await log.maintain({ nowMs: NOW + DAY_MS + 1_000, upTo: log.end });
     await stop();
@@ -229,7 +229,7 @@ test.each(["nothing", "a restart", "a roll and a restart", "a truncation"])(
     const { log } = then.includes("restart") ? await start(disk, settings) : first;
     await log.maintain({ nowMs: NOW + 2 * DAY_MS, upTo: log.end });
     expect(log.start).toBe(0);
-    expect((await log.findTimestamp(NOW + 50, log.end))?.offset).toBe(850);
+    expect((await log.timestamps.find(NOW + 50, log.end))?.offset).toBe(850);
     await log.maintain({ nowMs: NOW + 2 * DAY_MS + 1, upTo: log.end });
     expect(log.start).toBe(log.end);
   },
@@ -266,13 +266,13 @@ describe("aborted transactions", () => {
       const who = { producerId: 1n, producerEpoch: 0, epochRises: false };
       const records = [{ key: Buffer.from("k"), value: Buffer.from("aborted"), timestamp: NOW }];
       const batch = buildBatch(records, { producer: { id: 1n, epoch: 0, sequence }, transactional: true });
-      log.appendAsLeader(batch, { ...AS_LEADER, guard: log.beginVerification(who) });
+      log.appendAsLeader(batch, { ...AS_LEADER, guard: log.producers.beginVerification(who) });
       log.appendEnd({ ...who, commit: false, coordinatorEpoch: 0 }, AS_LEADER);
       if (sequence % 50 === 49) await synced(log);
     }
   }
   const abortedIn = (log: PartitionLog, from: number, upTo: number) =>
-    log.abortedIn(offset(from), offset(upTo)).map(({ firstOffset }) => firstOffset);
+    log.producers.abortedIn(offset(from), offset(upTo)).map(({ firstOffset }) => firstOffset);
 
   test.each(["clean stop", "crash"])("are read from their files, before and after a %s", async (end) => {
     const disk = new MemoryDisk();
@@ -310,7 +310,7 @@ describe("aborted transactions", () => {
     expect(abortedIn(log, 0, 2)).toEqual([0]);
     disk.damage(`${FIRST}.txnindex`, (bytes) => bytes.fill(2, 9, 10));
     life.kill();
-    expect((await start(disk)).log.abortedIn(offset(0), offset(2))).toMatchObject([{ producerId: 1n }]);
+    expect((await start(disk)).log.producers.abortedIn(offset(0), offset(2))).toMatchObject([{ producerId: 1n }]);
   });
 });
 

@@ -285,7 +285,7 @@ describe("reading", () => {
             { offset: i * 2 + 1, timestampMs: time + 1 },
           ])
           .filter((one) => one.offset < upTo);
-        const hit = await log.findTimestamp(wanted, offset(upTo));
+        const hit = await log.timestamps.find(wanted, offset(upTo));
         const expected = records.find((one) => one.timestampMs >= wanted);
         expect(
           hit === null ? undefined : { offset: hit.offset, timestampMs: hit.timestampMs },
@@ -293,9 +293,9 @@ describe("reading", () => {
         ).toEqual(expected);
       }
     }
-    expect(await log.findMaxTimestamp(log.end)).toEqual({ timestampMs: 41_001, offset: 17, epoch: 1 });
-    expect(await log.findMaxTimestamp(offset(14))).toEqual({ timestampMs: 40_001, offset: 13, epoch: 1 });
-    expect(await log.findMaxTimestamp(offset(0))).toBeNull();
+    expect(await log.timestamps.findMax(log.end)).toEqual({ timestampMs: 41_001, offset: 17, epoch: 1 });
+    expect(await log.timestamps.findMax(offset(14))).toEqual({ timestampMs: 40_001, offset: 13, epoch: 1 });
+    expect(await log.timestamps.findMax(offset(0))).toBeNull();
   });
 });
 

@@ -13,7 +13,7 @@ test("a scan of the whole log keeps the live producers, although all timestamps 
   const log = await openLog(directory);
   const write = (id: number) => append(log, { timestamp: 1, producer: { id: BigInt(id), epoch: 0, sequence: 0 } });
   for (let id = 0; id < COUNT; id++) write(id);
-  await log.expireProducers(first.world.slices.task("expiry"), NOW + 1, 1);
+  await log.producers.expire(first.world.slices.task("expiry"), NOW + 1, 1);
   for (let id = COUNT; id < 2 * COUNT; id++) write(id);
   await synced(log);
   await log.close();
@@ -23,8 +23,8 @@ test("a scan of the whole log keeps the live producers, although all timestamps 
   const second = new Incarnation(disk);
   second.world.memoryBudget.shares.producers.limitBytes = COUNT * ENTRY_BYTES;
   const recovered = await openLog(await second.open());
-  expect([...recovered.producers()].map(({ producerId }) => Number(producerId))).toEqual(
+  expect([...recovered.producers.describe()].map(({ producerId }) => Number(producerId))).toEqual(
     Array.from({ length: COUNT }, (_, i) => COUNT + i),
   );
-  expect(recovered.expiredBelow).toBe(COUNT);
+  expect(recovered.producers.expiredBelow).toBe(COUNT);
 });

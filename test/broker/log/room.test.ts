@@ -147,7 +147,7 @@ describe("a directory on a small disk", () => {
     await room.measure();
     await sim.until("they are gone", () => volume.freeBytes > MIB + 450 * KIB, 50);
 
-    const search = log.findTimestamp(NOW, offset(30));
+    const search = log.timestamps.find(NOW, offset(30));
     log.parts.state.raiseStart(29); // the state between raising the log start offset and checkpointing it
     log.parts.logStart.dropSegments();
     const removed = log.parts.logStart.removeDropped();

@@ -147,7 +147,7 @@ test.each([/\.log$/, /\./])("an abort survives the repair of the two oldest segm
   await synced(first);
   await turns(200);
   await first.raiseStart(offset(2)); // as retention does
-  const expected = first.abortedIn(first.start, first.end);
+  const expected = first.producers.abortedIn(first.start, first.end);
   const bases = first.segments.map(({ base }) => base);
   await first.close().then(() => directory.close(-1n));
   life.kill();
@@ -163,7 +163,7 @@ test.each([/\.log$/, /\./])("an abort survives the repair of the two oldest segm
   await log.repair.replay();
   await log.repair.finish();
   expect(expected).toMatchObject([{ firstOffset: 2, lastOffset: 5 }]);
-  expect(log.abortedIn(log.start, log.end)).toEqual(expected);
+  expect(log.producers.abortedIn(log.start, log.end)).toEqual(expected);
 });
 
 test("a flipped bit does not raise the end of a compacted log that was catching up", async () => {

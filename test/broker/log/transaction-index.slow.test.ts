@@ -14,7 +14,7 @@ const INDEX = "data/t-0/00000000000000000000.txnindex";
 function transact(log: PartitionLog, id: number, commit: boolean, reign = 1): number {
   const producer = { id: BigInt(id), epoch: 0, sequence: 0 };
   const asked = { producerId: producer.id, producerEpoch: 0, epochRises: false };
-  const guard = log.beginVerification(asked);
+  const guard = log.producers.beginVerification(asked);
   const at = { epoch: epoch(reign), nowMs: NOW };
   const written = log.appendAsLeader(batch({ producer, transactional: true }), { ...at, origin: "client", guard });
   const ended = log.appendEnd({ ...asked, commit, coordinatorEpoch: 0 }, at);
@@ -22,7 +22,8 @@ function transact(log: PartitionLog, id: number, commit: boolean, reign = 1): nu
   return written.base;
 }
 
-const aborted = (log: PartitionLog) => log.abortedIn(log.start, log.end).map(({ firstOffset }) => Number(firstOffset));
+const aborted = (log: PartitionLog) =>
+  log.producers.abortedIn(log.start, log.end).map(({ firstOffset }) => Number(firstOffset));
 
 async function opened(disk: MemoryDisk, settings = {}) {
   const life = new Incarnation(disk);
@@ -35,13 +36,13 @@ test("a clean restart knows which transactions were aborted, and waits for marke
   const { directory, log } = await opened(disk);
   transact(log, 1, false);
   transact(log, 2, true);
-  expect(log.unstableFrom(offset(3))).toBe(2);
+  expect(log.producers.unstableFrom(offset(3))).toBe(2);
   await log.close();
   await directory.close(1n);
   const { log: again } = await opened(disk);
   expect(again.recovery.clean).toBe(true);
   expect(aborted(again)).toEqual([0]);
-  expect([again.unstableFrom(offset(3)), again.unstableFrom(offset(4))]).toEqual([2, null]);
+  expect([again.producers.unstableFrom(offset(3)), again.producers.unstableFrom(offset(4))]).toEqual([2, null]);
 });
 
 test("truncation removes aborted transactions from the index, even after new appends and a restart", async () => {
@@ -50,7 +51,7 @@ test("truncation removes aborted transactions from the index, even after new app
   transact(log, 1, false);
   transact(log, 2, false);
   await log.truncateTo(offset(3)); // removes the second transaction's marker
-  expect([aborted(log), log.unstableFrom(log.end)]).toEqual([[0], 2]);
+  expect([aborted(log), log.producers.unstableFrom(log.end)]).toEqual([[0], 2]);
   expect(decodeAborted(disk.file(INDEX)).map(({ firstOffset }) => firstOffset)).toEqual([0]);
   expect(log.appendEnd({ producerId: 2n, producerEpoch: 0, commit: true, coordinatorEpoch: 0, epochRises: false }, { epoch: epoch(2), nowMs: NOW }).ok).toBe(true); // prettier-ignore
   expect(transact(log, 3, false, 2)).toBe(4);

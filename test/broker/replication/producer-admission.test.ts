@@ -124,7 +124,9 @@ test("a replica that copies the producers of many expiration periods keeps the l
   await sleep(15_000);
   const ids = (broker: number) =>
     new Set(
-      [...cluster.broker(broker).manager.held].flatMap(({ log }) => [...log.producers()].map((one) => one.producerId)),
+      [...cluster.broker(broker).manager.held].flatMap(({ log }) =>
+        [...log.producers.describe()].map((one) => one.producerId),
+      ),
     );
   expect(ids(2)).toEqual(ids(1));
   expect(memory(2).share.peakBytes).toBeLessThan(LIMIT_BYTES);

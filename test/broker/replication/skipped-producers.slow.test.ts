@@ -149,7 +149,7 @@ test("a follower that loses power at any step of its restart ends up with the pr
     node.machine.powerOn();
     node.start();
     await stage.inSync(2);
-    expect(stage.replica(2).log.hasProducer(BigInt(calls)), `after ${calls} calls`).toBe(true);
+    expect(stage.replica(2).log.producers.has(BigInt(calls)), `after ${calls} calls`).toBe(true);
   }
 });
 
@@ -176,7 +176,7 @@ test("a new replica whose clock is ahead by more than the expiration keeps the l
   await stage.sim.sleep(40_000);
   expect(await stage.write(1, of(7))).toBe(0);
   await stage.sim.sleep(30_000);
-  expect(stage.replica().log.hasProducer(7n)).toBe(false);
+  expect(stage.replica().log.producers.has(7n)).toBe(false);
 });
 
 test("a replica that skips tiered records keeps their producers, even if its clock is ahead", async () => {

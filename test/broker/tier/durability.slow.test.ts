@@ -86,7 +86,7 @@ test("an unclean leader continues after the bucket's records, and ends the trans
   await stage.inSync(2);
   await stage.moveTo(1);
   expect(await stage.read()).toEqual([...range(0, 7), 9]);
-  expect(stage.replica().log.hasProducer(1n)).toBe(true);
+  expect(stage.replica().log.producers.has(1n)).toBe(true);
 });
 
 test("a follower that loses power at any step of its restart ends up with the producer state", async () => {
@@ -111,7 +111,7 @@ test("a follower that loses power at any step of its restart ends up with the pr
     node.machine.powerOn();
     node.start();
     await stage.inSync(2);
-    expect(stage.replica(2).log.hasProducer(BigInt(calls)), `after ${calls} calls`).toBe(true);
+    expect(stage.replica(2).log.producers.has(BigInt(calls)), `after ${calls} calls`).toBe(true);
   }
 });
 
@@ -209,7 +209,7 @@ test.each([1, 2])(
     await stage.offloaded(id);
     if (id === 2) await stage.moveTo(2);
     await stage.moveTo(3);
-    expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+    expect(stage.replica(3).log.producers.has(7n)).toBe(true);
   },
 );
 
@@ -222,7 +222,7 @@ test("a new follower gets the state of a producer snapshot that its leader has l
   stage.bucket.inject({ outage: "fail" });
   await stage.moveTo(2);
   await stage.moveTo(3);
-  expect(stage.replica(3).log.hasProducer(7n)).toBe(true);
+  expect(stage.replica(3).log.producers.has(7n)).toBe(true);
 });
 
 test("a follower whose restart was interrupted is restarted again, even if its leader has lost the snapshot", async () => {
@@ -239,7 +239,7 @@ test("a follower whose restart was interrupted is restarted again, even if its l
   await stage.inSync(1);
   stage.cluster.node(2).start();
   await stage.inSync(2);
-  expect(stage.replica(2).log.hasProducer(7n)).toBe(true);
+  expect(stage.replica(2).log.producers.has(7n)).toBe(true);
 });
 
 test("a producer snapshot left unsynced by a restart is synced before its records are deleted locally", async () => {
@@ -260,7 +260,7 @@ test("a producer snapshot left unsynced by a restart is synced before its record
   node.machine.powerLoss("none");
   node.start();
   await stage.until("it is ready", () => node.isReady);
-  expect(stage.replica(1).log.hasProducer(7n)).toBe(true);
+  expect(stage.replica(1).log.producers.has(7n)).toBe(true);
 });
 
 test("the leader epochs of deleted local segments survive a power loss", async () => {

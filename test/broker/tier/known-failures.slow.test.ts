@@ -197,7 +197,6 @@ test("many readers share a fixed amount of memory, and all finish (KAFKA-19763, 
   await stage.offloaded();
   const { share } = stage.services().tier.bucket;
   share.limitBytes = 6 * MIB;
-  share.peakBytes = 0;
   const starts = range(0, 12).map((i) => 2 * i);
   const reads = await Promise.all(starts.map((from) => stage.read(from)));
   expect(reads).toEqual(starts.map((from) => range(from, 25)));

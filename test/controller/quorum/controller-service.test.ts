@@ -657,7 +657,7 @@ describe("an idle cluster", () => {
       proposed: position,
       unanswered: 0,
       fencing: [],
-      lanes: 0,
+      busyBrokers: 0,
       waitingForEnds: 0,
       followers: expect.any(Number) as number,
       sessions: epochs.map((epoch, i) => ({

@@ -164,9 +164,11 @@ describe("the build", () => {
 
   test("ends the transactions, so that their producers can continue", async () => {
     const opened = await built(1);
-    expect([opened.end, opened.lastEpoch, opened.unstableFrom(opened.end)]).toEqual([8, 8, 4]);
-    expect(opened.abortedIn(offset(0), opened.end)).toMatchObject([{ producerId: 2n, firstOffset: 2, lastOffset: 7 }]);
-    const guard = opened.beginVerification({ producerId: 1n, producerEpoch: 5, epochRises: true });
+    expect([opened.end, opened.lastEpoch, opened.producers.unstableFrom(opened.end)]).toEqual([8, 8, 4]);
+    expect(opened.producers.abortedIn(offset(0), opened.end)).toMatchObject([
+      { producerId: 2n, firstOffset: 2, lastOffset: 7 },
+    ]);
+    const guard = opened.producers.beginVerification({ producerId: 1n, producerEpoch: 5, epochRises: true });
     const append = { epoch: epoch(9), nowMs: NOW, origin: "client", guard } as const;
     expect(opened.appendAsLeader(sent(0, 1n, 5), append)).toMatchObject({ ok: true, base: 8 });
   });

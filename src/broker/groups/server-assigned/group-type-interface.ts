@@ -6,7 +6,7 @@
  * - `ModernDriver`: its timers and requests for one partition. Construct it in ../group-coordinator-shard.ts.
  *
  * The state machine collects its changes in `Changes` (undoable-changes.ts), and the driver appends them with
- * `GroupWriter` (group-record-writer.ts).
+ * `GroupRecordWriter` (group-record-writer.ts).
  */
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";

@@ -1,6 +1,6 @@
 /**
  * Collects the changes that one event makes to a group. The state machine must see its own changes, so each is applied
- * immediately. `GroupWriter.write` then undoes them all, and replays those whose records were appended.
+ * immediately. `GroupRecordWriter.write` then undoes them all, and replays those whose records were appended.
  */
 import type { KeyedChange, ModernKind } from "./group-type-interface.js";
 

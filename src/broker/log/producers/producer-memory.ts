@@ -60,6 +60,5 @@ export class ProducerMemory {
 
 /** All log directories of a node use the same instance. */
 export function producerMemory(world: World): ProducerMemory {
-  const share = world.memoryBudget.shares.producers;
-  return share.ledger instanceof ProducerMemory ? share.ledger : (share.ledger = new ProducerMemory(world));
+  return world.memoryBudget.shares.producers.ledger(ProducerMemory, world);
 }

@@ -197,7 +197,7 @@ async function startWithinBatch(
   const kept = new Uint8Array(batches); // the fetcher reuses its buffer after the first await
   const base = offset(baseOffsetAt(kept));
   try {
-    if (log.producerCount === 0) await log.resetTo(base);
+    if (log.producers.count === 0) await log.resetTo(base);
     else await log.restartAt({ ...(await log.resumePoint(start)), offset: base, epochs: [] });
     log.appendAsFollower(kept, { fetchEpoch, nowMs: clock.wallMs() });
     log.requestSync();

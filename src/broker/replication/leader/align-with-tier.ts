@@ -26,7 +26,7 @@ export function mustRestartAtTier({ log, tier }: Replica, isUnclean: boolean): b
 export function abortLostTransactions({ clock, logger }: World, replica: Replica): void {
   const { log, tier, topic, partition } = replica;
   if (tier === null || !hasRecords(tier.row)) return;
-  for (const { producerId, producerEpoch, coordinatorEpoch, openSince } of [...log.producers(0)]) {
+  for (const { producerId, producerEpoch, coordinatorEpoch, openSince } of [...log.producers.describe(0)]) {
     if (openSince === null || openSince >= tier.row.end) continue;
     logger.warn({ topic, partition, openSince }, "aborting a transaction whose marker was lost with the local log");
     const end = { producerId, producerEpoch, coordinatorEpoch, commit: false, epochRises: false };

@@ -18,9 +18,10 @@ const DEPENDS_ON_SETTINGS: ReadonlySet<ErrorName> = new Set([
 ]);
 
 /** The result must reach the log synchronously, which then answers it as a duplicate instead of appending it. */
-export function exemptRetry(result: Rejected, records: Uint8Array, log: Pick<PartitionLog, "hasBatch">): Validated {
+export function exemptRetry(result: Rejected, records: Uint8Array, log: Pick<PartitionLog, "producers">): Validated {
   if (!DEPENDS_ON_SETTINGS.has(result.error)) return result;
   const header = idempotentHeader(records);
-  const isRetry = header?.bytes === records.length && log.hasBatch(header) && isIntact(records, 0, header.bytes);
+  const isRetry =
+    header?.bytes === records.length && log.producers.hasBatch(header) && isIntact(records, 0, header.bytes);
   return isRetry ? { ok: true, batch: records, header } : result;
 }

@@ -105,7 +105,7 @@ export function fetched(
     // A follower needs the log start offset even with OFFSET_OUT_OF_RANGE.
     logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.visibleStart,
     writtenEnd: ok && follower !== null ? (replica?.log.writtenEnd ?? -1) : -1,
-    expiredBelow: ok && follower !== null && bytes > 0 ? (replica?.log.expiredBelow ?? null) : null,
+    expiredBelow: ok && follower !== null && bytes > 0 ? (replica?.log.producers.expiredBelow ?? null) : null,
     diverging: lookup.diverging,
     currentLeader: lookup.currentLeader,
     aborted: ok ? aborted : null,

@@ -209,7 +209,7 @@ export class LeaderAppender {
    */
   #lacksMemory(replica: Replica, header: BatchHeader | null, { sender }: ProduceOptions) {
     if (sender === undefined || header === null || header.producerId < 0n) return null;
-    if (replica.log.hasProducer(header.producerId)) return null;
+    if (replica.log.producers.has(header.producerId)) return null;
     return this.#producers.check(replica, header, sender.memoryClient);
   }
 
@@ -284,7 +284,7 @@ export class LeaderAppender {
     const { batch, header } = validated;
     const memoryError = this.#lacksMemory(replica, header, options);
     if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
-    const countBefore = replica.log.producerCount;
+    const countBefore = replica.log.producers.count;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
@@ -300,7 +300,7 @@ export class LeaderAppender {
     if (!result.ok && (result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER" || result.error === "INVALID_TXN_STATE"))
       return { ...rejected(result.error, result.message), conflict: { replica, role } };
     if (!result.ok) return rejected(result.error, result.message);
-    if (replica.log.producerCount > countBefore && options.sender)
+    if (replica.log.producers.count > countBefore && options.sender)
       this.#producers.charge(replica, options.sender.memoryClient);
     this.#isolation.onAppend(replica);
     if (options.acks === 1) role.view.acknowledgedEnd = replica.log.end;

@@ -88,7 +88,7 @@ export class LedPartitionLog {
   /** @throws LogError "corrupt-batch" */
   abortedIn(from: Offset, upTo: Offset): readonly AbortedTransaction[] {
     try {
-      return this.replica.log.abortedIn(from, upTo);
+      return this.replica.log.producers.abortedIn(from, upTo);
     } catch (error) {
       if (isCorruption(error)) onCorruption(this.world, this.replica, error, from);
       throw error;

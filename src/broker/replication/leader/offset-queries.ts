@@ -86,7 +86,7 @@ export async function listOffset(
     };
   }
   const wanted = timestamp === MAX_TIMESTAMP ? "max" : Number(timestamp);
-  const findLocally = () => (wanted === "max" ? log.findMaxTimestamp(end) : log.findTimestamp(wanted, end));
+  const findLocally = () => (wanted === "max" ? log.timestamps.findMax(end) : log.timestamps.find(wanted, end));
   const finding = replica.tier === null || tier === undefined ? findLocally() : tier.search(replica, wanted, end);
   const hit = await finding.catch((error: unknown): ErrorName => {
     if (error instanceof LogError && error.code === "closed") return "NOT_LEADER_OR_FOLLOWER";

@@ -13,8 +13,9 @@ export interface OpenTransaction extends Pick<
 
 export function* openTransactions(replicas: Iterable<Replica>): IterableIterator<OpenTransaction> {
   for (const { role, topic, partition, log, highWatermark } of replicas) {
-    if (role.name !== "leader" || log.unstableFrom(highWatermark) === null) continue; // avoids scanning all producers
-    for (const producer of log.producers(0)) {
+    // Checking for an open transaction first avoids scanning all producers.
+    if (role.name !== "leader" || log.producers.unstableFrom(highWatermark) === null) continue;
+    for (const producer of log.producers.describe(0)) {
       const { openSince } = producer;
       if (openSince !== null) yield { ...producer, topic, partition, openSince };
     }

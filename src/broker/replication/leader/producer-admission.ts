@@ -42,12 +42,12 @@ export class ProducerAdmission {
     private readonly coordination: Pick<Coordination, "image">,
   ) {
     const { share } = (this.#memory = producerMemory(world));
-    share.fixedLimit = () => {
+    share.setFixedLimit(() => {
       const largest = this.#largest;
       const fill = largest === null ? 0 : partitionFill(largest);
       if (largest === null || fill <= share.pressure().fill) return null;
       return { name: `partition ${largest.topic}-${largest.partition}`, fillRatio: fill / OPEN_FILL };
-    };
+    });
   }
 
   /**
@@ -59,7 +59,7 @@ export class ProducerAdmission {
     const pressure = this.#pressure(replica);
     if (pressure.fill <= OPEN_FILL) return null;
     if (this.world.clock.nowMs() >= this.#nextExpiryMs) this.world.own(this.#expire(), "producer expiry");
-    if (replica.log.producerCount < PARTITION_ENTRIES_MIN) return null;
+    if (replica.log.producers.count < PARTITION_ENTRIES_MIN) return null;
     const isExisting = this.#memory.has(producerKey(header.producerId));
     if (share.admits(isExisting ? "upkeep" : "new", client, pressure)) return null;
     share.noteRejection(client);
@@ -110,7 +110,7 @@ export class ProducerAdmission {
         const overlap = this.#overlaps.get(id) ?? { partitions: 0, entries: 0 };
         this.#overlaps.set(id, overlap);
         overlap.partitions++;
-        overlap.entries += replica.log.producerCount;
+        overlap.entries += replica.log.producers.count;
       }
   }
 
@@ -124,11 +124,11 @@ export class ProducerAdmission {
     this.#nextExpiryMs = Infinity;
     const slice = slices.task("producer expiry");
     for (const { log, rules } of this.replicas.all) {
-      await log.expireProducers(slice, clock.wallMs(), rules.log.producerExpirationMs);
+      await log.producers.expire(slice, clock.wallMs(), rules.log.producerExpirationMs);
       if (slice.isOver()) await slice.next();
     }
     this.#nextExpiryMs = clock.nowMs() + EXPIRY_INTERVAL_MS;
   }
 }
 
-const partitionFill = ({ log }: Replica) => log.producerCount / PARTITION_ENTRIES_MAX;
+const partitionFill = ({ log }: Replica) => log.producers.count / PARTITION_ENTRIES_MAX;

@@ -46,7 +46,7 @@ export function restartFollower(
   const { lacksProducers, restarting } = log.repair;
   if (lacksProducers) restarting.add(follower);
   const error = tiered === null ? "OFFSET_OUT_OF_RANGE" : MOVED;
-  if (tiered === null && log.producerCount === 0 && !lacksProducers) return failed(error, null, { replica });
+  if (tiered === null && log.producers.count === 0 && !lacksProducers) return failed(error, null, { replica });
   const at = tiered ?? log.visibleStart;
   const point = maxBytes > 0 ? points.take(replica, at) : null;
   // Without a point and a log start offset, the follower asks again.

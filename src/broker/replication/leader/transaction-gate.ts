@@ -37,9 +37,9 @@ export class TransactionGate {
     if (transactionalId === null || header?.transactional !== true) return NEEDS_NO_GUARD;
     const { producerId, producerEpoch } = header;
     const { log } = replica;
-    if (log.isInTransaction(producerId, producerEpoch)) return NEEDS_NO_GUARD;
+    if (log.producers.isInTransaction(producerId, producerEpoch)) return NEEDS_NO_GUARD;
     if (!add && !this.verifiesClassic())
-      return { ok: true, guard: log.beginVerification({ producerId, producerEpoch, epochRises: false }) };
+      return { ok: true, guard: log.producers.beginVerification({ producerId, producerEpoch, epochRises: false }) };
     const producer = { transactionalId, producerId, producerEpoch };
     return verifyTransaction(this.verifier, replica, producer, { add }).then((verified) =>
       verified.ok ? { ok: true, guard: verified.value } : rejection(verified.error, options),
@@ -64,8 +64,8 @@ export async function verifyTransaction(
   { add }: { readonly add: boolean },
 ): Promise<Outcome<VerificationGuard | null>> {
   const { producerId, producerEpoch } = producer;
-  if (log.isInTransaction(producerId, producerEpoch)) return { ok: true, value: null };
-  const begin = () => log.beginVerification({ producerId, producerEpoch, epochRises: add });
+  if (log.producers.isInTransaction(producerId, producerEpoch)) return { ok: true, value: null };
+  const begin = () => log.producers.beginVerification({ producerId, producerEpoch, epochRises: add });
   let guard = begin();
   for (let attempt = 1; ; attempt++) {
     const error = await verifier.verify(producer, { topic, partition }, { add });

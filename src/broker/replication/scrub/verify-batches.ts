@@ -57,7 +57,7 @@ async function read(world: World, replica: Replica, { from, upTo }: OffsetRange)
     world.logger.error({ topic, partition, offset: unindexed }, "a transaction index is missing: rebuilding it");
     log.repair.markUnindexed(unindexed);
   }
-  if (isChecked) await replica.log.verifyTimeIndex(headers);
+  if (isChecked) await replica.log.timestamps.verifyIndex(headers);
   const next = result.next > from ? result.next : upTo; // compaction has left no more batches in this range
   // Old segments would otherwise displace the files of active logs from the file pool.
   if (next >= upTo) for (const { file } of coldRanges) if (file instanceof PooledFile && !file.dirty) file.close();

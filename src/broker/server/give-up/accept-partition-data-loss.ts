@@ -96,7 +96,7 @@ async function copiesOf({ replicas }: BrokerServices, { topicId, index }: Partit
       start: BigInt(log.start),
       end: BigInt(log.end),
       intactEnd: BigInt(replica.corruptFrom ?? log.end),
-      openTransactions: [...log.producers(0)].flatMap(({ openSince }) =>
+      openTransactions: [...log.producers.describe(0)].flatMap(({ openSince }) =>
         openSince === null ? [] : [BigInt(openSince)],
       ),
       corrupt: corruptRanges.map(({ base, next, isKept }) => ({ base: BigInt(base), next: BigInt(next), isKept })),

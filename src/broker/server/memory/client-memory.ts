@@ -53,7 +53,7 @@ export class ClientMemory {
     queuedMaxBytes = -1,
   ) {
     const { shares, limits } = world.memoryBudget;
-    if (queuedMaxBytes > 0) shares.requests.maxBytes = queuedMaxBytes;
+    if (queuedMaxBytes > 0) shares.requests.capAt(queuedMaxBytes);
     this.requests = new MemoryPool(world, shares.requests, { onPressure: this.#reclaimLater });
     this.responses = new MemoryPool(world, shares.responses, { onPressure: this.#reclaimLater });
     this.connections = new ConnectionSlots(shares.connections);

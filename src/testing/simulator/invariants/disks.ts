@@ -130,7 +130,7 @@ export const servedElsewhere: Invariant = {
     const isCoordinatorLimited = () =>
       run.cluster.nodes.some(({ current }) => {
         const share = current?.broker?.services.world.memoryBudget.shares.transactions;
-        return share?.fixedBytes != null && share.rejections > 0;
+        return share?.hasOverriddenLimit === true && share.rejections > 0;
       });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
     const lacksOnlyCoordinator = ({ topicId, topic, partition }: PartitionBatches) => {

@@ -91,7 +91,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
     const directory = await life.open();
     const log = await openLog(directory, SMALL);
     write(log, history);
-    const before = { epochs: log.inspect().epochs, producers: [...log.producers()] };
+    const before = { epochs: log.inspect().epochs, producers: [...log.producers.describe()] };
     // a replica may need to look up an epoch's end offset
     const report = await compact(log, { forgetBelow: log.end / 2 });
     expect(report?.ended).toBeNull();
@@ -99,7 +99,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
     const to = report?.indexedTo ?? 0;
     expect(to).toBe(activeFrom(disk));
     checkContents(log, history, to);
-    const aborted = log.abortedIn(offset(0), log.end);
+    const aborted = log.producers.abortedIn(offset(0), log.end);
     const bytes = readAll(log);
     await log.close();
     await directory.close(1n);
@@ -109,7 +109,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
     const reopened = await openLog(second, SMALL);
     expect(reopened.recovery.clean).toBe(true);
     expect(readAll(reopened).equals(bytes)).toBe(true);
-    expect(reopened.abortedIn(offset(0), reopened.end)).toEqual(aborted);
+    expect(reopened.producers.abortedIn(offset(0), reopened.end)).toEqual(aborted);
     expect(reopened.inspect().epochs).toEqual(before.epochs);
     again.kill();
 
@@ -127,7 +127,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
       one.lastSequence,
       one.openSince,
     ];
-    expect([...rebuilt.producers()].map(told).sort()).toEqual(before.producers.map(told).sort());
+    expect([...rebuilt.producers.describe()].map(told).sort()).toEqual(before.producers.map(told).sort());
     expect(disk.violations).toEqual([]);
     expect([...life.failures, ...again.failures, ...third.failures]).toEqual([]);
   });
@@ -180,7 +180,7 @@ test("a reader can continue in a replaced segment until its files are deleted", 
   await synced(log);
   const plan = log.plan(offset(0), { maxBytes: 8000, upTo: log.end, wholeFirstBatch: true });
   const before = log.readNow(plan);
-  const searched = log.findTimestamp(NOW + history.end * 5, log.end);
+  const searched = log.timestamps.find(NOW + history.end * 5, log.end);
   await compact(log);
   expect(Buffer.concat((await log.read(plan)).parts).equals(Buffer.concat(before.parts))).toBe(true);
   expect((await searched)?.timestampMs).toBeGreaterThanOrEqual(NOW + history.end * 5);

@@ -46,7 +46,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       }
       await synced(leader);
       await turns(100);
-      const upTo = leader.unstableFrom(leader.end) ?? leader.end;
+      const upTo = leader.producers.unstableFrom(leader.end) ?? leader.end;
       const pass =
         draw(3) === 0 ? null : leader.compaction.run({ nowMs: NOW, upTo, forgetBelow: follower.durableEnd }, TOOLS);
       for (let i = draw(8); i >= 0 && follower.end < leader.end; i--) {

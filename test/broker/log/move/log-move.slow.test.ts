@@ -29,9 +29,9 @@ function expectPrefix(log: PartitionLog, history: History): void {
     headersOf(batch).every(({ base, last }) => last >= log.start && base < log.end),
   );
   expect(readAll(log).equals(Buffer.concat(wanted))).toBe(true);
-  const known = log.abortedIn(log.start, log.end);
+  const known = log.producers.abortedIn(log.start, log.end);
   for (const { lastOffset } of known) expect(history.markers.get(lastOffset)).toBe("abort");
-  const open = log.unstableFrom(log.end) ?? log.end;
+  const open = log.producers.unstableFrom(log.end) ?? log.end;
   const isKnown = (at: number) => known.some(({ firstOffset, lastOffset }) => firstOffset <= at && at < lastOffset);
   expect([...history.aborted].filter((at) => at >= log.start && at < open && !isKnown(at))).toEqual([]);
   expect(log.inspect().corruptRanges).toEqual([]);
@@ -98,7 +98,7 @@ describe("a log that moves from disk to disk", () => {
     let saved = 0;
     for (let turn = 0; !isFed; turn++) {
       if (!node.isMoving()) await node.moveTo(PATHS[turn % 3] ?? A);
-      const upTo = Math.min(log.durableEnd, log.unstableFrom(log.durableEnd) ?? Infinity);
+      const upTo = Math.min(log.durableEnd, log.producers.unstableFrom(log.durableEnd) ?? Infinity);
       const tools = { keysMaxBytes: 1 << 20, pace: () => Promise.resolve(true) };
       const report = await log.compaction.run({ nowMs: NOW, upTo, forgetBelow: 0 }, tools);
       expect(report?.ended?.reason ?? "changed").toBe("changed");

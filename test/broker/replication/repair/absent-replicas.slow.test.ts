@@ -79,7 +79,7 @@ describe("a leader that lacks the producer state of deleted batches", () => {
     await start(stage, 2);
     await repaired(stage);
     expect(retry(stage)).toMatchObject({ duplicate: true, base: 0 });
-    expect([...stage.replica(1).log.producers(0)].flatMap(({ openSince }) => openSince ?? [])).toEqual([1]);
+    expect([...stage.replica(1).log.producers.describe(0)].flatMap(({ openSince }) => openSince ?? [])).toEqual([1]);
   }
 
   test("rejects retries and read_committed until the replica that has the state returns", async () => {

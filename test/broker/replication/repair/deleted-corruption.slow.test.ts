@@ -53,7 +53,7 @@ async function repaired(stage: TieredStage, id: number): Promise<void> {
 }
 
 const openOn = (stage: TieredStage, id: number) =>
-  [...stage.replica(id).log.producers(0)].filter(({ openSince }) => openSince !== null);
+  [...stage.replica(id).log.producers.describe(0)].filter(({ openSince }) => openSince !== null);
 
 test.each([
   ["after the range", 3],

@@ -55,7 +55,8 @@ test.each([
   [5, 1],
 ])("both replicas know all producers if they lack the batches %i and %i", async (...corrupt) => {
   const stage = await restarted(corrupt);
-  for (const id of [1, 2]) expect([...stage.replica(id).log.producers()], `node ${id}`).toHaveLength(OFFSETS.length);
+  for (const id of [1, 2])
+    expect([...stage.replica(id).log.producers.describe()], `node ${id}`).toHaveLength(OFFSETS.length);
 });
 
 test("replicas that lack the same deleted batch do not wait for each other", async () => {

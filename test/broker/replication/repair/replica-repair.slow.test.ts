@@ -452,14 +452,14 @@ test("the scrub rebuilds a transaction index that was removed together with its 
   const { a, b } = await written([], 2048);
   const leader = brokerOf(a)?.leaderLog("t", 0, stage.partition().leaderEpoch);
   const producer = { producerId: 7n, producerEpoch: 0, epochRises: false };
-  const guard = replicaOn(a)?.log.beginVerification(producer);
+  const guard = replicaOn(a)?.log.producers.beginVerification(producer);
   const record = { key: null, value: Buffer.from("aborted"), timestamp: stage.wallMs };
   leader?.append(buildBatch([record], { transactional: true, producer: { id: 7n, epoch: 0, sequence: 0 } }), guard);
   leader?.appendEnd({ ...producer, commit: false, coordinatorEpoch: 0 });
   await stage.write(...ALL.map(() => VALUE));
   const aborted = () => {
     const log = replicaOn(b)?.log;
-    return log === undefined || log.repair.isNeeded ? [] : log.abortedIn(log.start, log.end);
+    return log === undefined || log.repair.isNeeded ? [] : log.producers.abortedIn(log.start, log.end);
   };
   await whileStopped(b, () => {
     const { tree } = stage.cluster.node(b).machine.disk;

@@ -46,7 +46,7 @@ async function served(files: Files, depth: "quick" | "full") {
   await stage.run(() => buildDirectory(stage.world, found, stage.options));
   const { log } = await stage.open();
   const times = [];
-  for (let ms = 0; ms < 300; ms += 60) times.push(await stage.run(() => log.findTimestamp(NOW + ms, log.end)));
+  for (let ms = 0; ms < 300; ms += 60) times.push(await stage.run(() => log.timestamps.find(NOW + ms, log.end)));
   const planFrom = (from: number) => log.plan(offset(from), { maxBytes: 9000, upTo: log.end, wholeFirstBatch: true });
   const places = [0, 33, 77].map((skipped) => {
     const plan = planFrom(log.start + skipped);
@@ -59,9 +59,9 @@ async function served(files: Files, depth: "quick" | "full") {
     survey: found.inventory,
     recovery: log.recovery,
     epochs: log.inspect().epochs,
-    producers: [...log.producers()],
-    aborted: log.abortedIn(log.start, log.end).map((one) => [one.producerId, one.lastOffset]),
-    unstable: log.unstableFrom(offset(found.logs[0]?.highWatermark ?? 0)),
+    producers: [...log.producers.describe()],
+    aborted: log.producers.abortedIn(log.start, log.end).map((one) => [one.producerId, one.lastOffset]),
+    unstable: log.producers.unstableFrom(offset(found.logs[0]?.highWatermark ?? 0)),
     times,
     places,
     retries,
@@ -105,7 +105,7 @@ test.each([1, 3])("takeover and start read under 2 percent of an active segment,
   const found = await stage.survey();
   await stage.run(() => buildDirectory(stage.world, found, stage.options));
   const { log } = await stage.open();
-  expect(await stage.run(() => log.findTimestamp(NOW + 300, log.end))).toBeNull();
+  expect(await stage.run(() => log.timestamps.find(NOW + 300, log.end))).toBeNull();
   expect([log.end, log.parts.state.segments[0]?.max?.timestampMs]).toEqual([300, NOW + 299]);
   expect(read.bytes).toBeLessThan(0.02 * 300 * 16_000);
 });
@@ -143,9 +143,11 @@ test.each<[string, (files: Files) => Files, string]>([
   await stage.takeOver();
   stage.machine.disk.replaceFile(`${OURS}/t-0/suspect`, Buffer.alloc(0));
   const { log } = await stage.open();
-  expect(log.abortedIn(log.start, log.end)).toMatchObject([{ producerId: 10n, firstOffset: 2, lastOffset: 3 }]);
+  expect(log.producers.abortedIn(log.start, log.end)).toMatchObject([
+    { producerId: 10n, firstOffset: 2, lastOffset: 3 },
+  ]);
   expect(log.inspect().epochs.map(({ start }) => start)).toEqual([0, 4]);
-  expect(await stage.run(() => log.findTimestamp(NOW + 3, log.end))).toMatchObject({ offset: 3 });
+  expect(await stage.run(() => log.timestamps.find(NOW + 3, log.end))).toMatchObject({ offset: 3 });
 });
 
 test("a quick scan reports a missing segment, and rejects a truncated one", async () => {
@@ -228,5 +230,5 @@ test.each(["", "suspect"])("offset gaps among the unread batches are not corrupt
   expect([log.compactedTo, log.recovery.damagedAt]).toEqual([0, null]);
   for (const maxBytes of [1, 12_000, 1 << 20])
     expect(readAll(log, 0, maxBytes).equals(Buffer.from(files[logName(0)] ?? ""))).toBe(true);
-  expect(await stage.run(() => log.findTimestamp(NOW + 10, log.end))).toMatchObject({ offset: 10 });
+  expect(await stage.run(() => log.timestamps.find(NOW + 10, log.end))).toMatchObject({ offset: 10 });
 });

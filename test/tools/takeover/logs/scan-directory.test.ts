@@ -146,8 +146,10 @@ describe("producers", () => {
       { end: 8, openTransactions: [{ producerId: 3n }], highestProducerId: 3n },
     ]);
     const { log } = await stage.open();
-    expect(log.abortedIn(offset(0), log.end)).toMatchObject([{ producerId: 1n, firstOffset: 0, lastOffset: 2 }]);
-    expect([log.unstableFrom(offset(5)), log.unstableFrom(log.end)]).toEqual([3, 6]);
+    expect(log.producers.abortedIn(offset(0), log.end)).toMatchObject([
+      { producerId: 1n, firstOffset: 0, lastOffset: 2 },
+    ]);
+    expect([log.producers.unstableFrom(offset(5)), log.producers.unstableFrom(log.end)]).toEqual([3, 6]);
   });
 
   test("Kafka's snapshots supply deleted and expired producers, and the batches detect earlier retries", async () => {
@@ -166,7 +168,7 @@ describe("producers", () => {
       { openTransactions: [{ producerId: 7n, firstEpoch: null }], highestProducerId: 7n },
     ]);
     const { log } = await stage.open();
-    expect([...log.producers()].map(({ producerId }) => producerId)).toEqual([7n, 2n]);
+    expect([...log.producers.describe()].map(({ producerId }) => producerId)).toEqual([7n, 2n]);
     const retry = log.appendAsLeader(sent(0, 2n, 0, false), { epoch: epoch(9), nowMs: NOW, origin: "client" });
     expect([retry, log.end]).toMatchObject([{ ok: true, base: 4 }, 8]);
   });
