@@ -30,7 +30,7 @@ import { PeerRegistry } from "../broker/server/schemas/peer-registry.js";
 import type { BrokerServices } from "../broker/server/api-handler-dependencies.js";
 import { ClientTelemetry } from "../broker/server/telemetry/client-telemetry.js";
 import type { Coordination } from "../controller/coordination/broker-facing-interface.js";
-import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { MOVE_MS } from "../controller/coordination/shutdown/shutdown-request.js";
 import { GroupCoordinator } from "../broker/groups/coordinator.js";
 import type { Reserve } from "../broker/log/directory/free-space-levels.js";
 import { observeBroker } from "./metrics/broker-metrics.js";

@@ -1,6 +1,6 @@
 /** The controller role: the Raft quorum, and the service that makes metadata changes. It can run in any thread. */
 import { serveEvents } from "../broker/server/events/controller-events-rpc.js";
-import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import type { ControlledShutdown } from "../controller/coordination/shutdown/shutdown-request.js";
 import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
 import type { MetadataStateMachine } from "../controller/quorum/metadata-state-machine.js";
 import { ControllerService } from "../controller/quorum/controller-service.js";

@@ -3,7 +3,7 @@
  * also runs here.
  */
 import "../platform/host/process/launch.js";
-import type { ShutdownTimeouts } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import type { ShutdownTimeouts } from "../controller/coordination/shutdown/shutdown-request.js";
 import type { EarlierData } from "../platform/base/earlier-data.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import { observeThread } from "../platform/host/metrics/process-metrics.js";

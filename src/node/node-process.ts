@@ -2,7 +2,7 @@
  * The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for
  * metrics and health, the console, and the schema registry's listener.
  */
-import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { MOVE_MS } from "../controller/coordination/shutdown/shutdown-request.js";
 import type { HttpServer } from "../platform/host/http/metrics-health-server.js";
 import { isInContainer } from "../platform/host/network/connection-origin.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";

@@ -8,7 +8,7 @@ import {
   STAYS,
   type ShutdownTimeouts,
   type StopStanding,
-} from "../controller/coordination/shutdown/controlled-shutdown.js";
+} from "../controller/coordination/shutdown/shutdown-request.js";
 import { deadline, uptimeMs } from "../platform/host/process/args-env-stdio.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
 import type { LogFields } from "../platform/world/logger.js";

@@ -3,7 +3,7 @@
  * same with real processes.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { MOVE_MS } from "../../src/controller/coordination/shutdown/controlled-shutdown.js";
+import { MOVE_MS } from "../../src/controller/coordination/shutdown/shutdown-request.js";
 import { errorName } from "../../src/protocol/wire/errors.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../src/protocol/wire/messages/55-describe-quorum.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";

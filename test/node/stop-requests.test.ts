@@ -1,7 +1,7 @@
 /** Interaction of a shutdown requested over HTTP with a shutdown requested by a signal. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { StopRequests, type NodeShutdown } from "../../src/node/stop-requests.js";
-import { STAYS } from "../../src/controller/coordination/shutdown/controlled-shutdown.js";
+import { STAYS } from "../../src/controller/coordination/shutdown/shutdown-request.js";
 
 vi.mock("../../src/platform/host/real-timers.js", () => import("../platform/host/fakeable-timers.js"));
 

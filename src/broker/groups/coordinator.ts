@@ -67,7 +67,7 @@ import type { Postponement } from "./clock-skip-member-deadlines.js";
 import { OffsetHistory } from "./offset-history.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
 import { ShareGroupService, type ShareParts } from "./share/share-group-service.js";
-import { ownCopy } from "./heap-bytes.js";
+import { ownCopy } from "./sized-map.js";
 import { StreamsGroupService } from "./streams/streams-group-service.js";
 
 const LOAD_BYTES = 1024 * 1024;

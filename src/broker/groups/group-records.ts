@@ -21,7 +21,7 @@ import type { KeyedChange } from "./server-assigned/group-type-interface.js";
 import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./server-assigned/group-type-registry.js";
 import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-record-parser.js";
 import type { Committed } from "./offsets.js";
-import { ownCopy } from "./heap-bytes.js";
+import { ownCopy } from "./sized-map.js";
 
 export type OffsetValue = Omit<Committed, "at">;
 

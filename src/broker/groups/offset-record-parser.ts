@@ -9,7 +9,7 @@ import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire
 import { ProtocolError, Reader } from "../../protocol/wire/message.js";
 import type { StoredRecord } from "../shards/coordinator-shard.js";
 import type { Committed } from "./offsets.js";
-import { ownCopy } from "./heap-bytes.js";
+import { ownCopy } from "./sized-map.js";
 
 const SLOTS = 1 << 12;
 const KEPT_MAX_BYTES = 256;

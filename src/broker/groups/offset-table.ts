@@ -8,7 +8,7 @@
  */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { stringBytes } from "../shards/coordinator-memory-accounting.js";
-import { SizedMap } from "./heap-bytes.js";
+import { SizedMap } from "./sized-map.js";
 
 export interface Committed {
   readonly offset: bigint;

@@ -13,7 +13,7 @@ import {
   TABLE_BYTES,
   type Committed,
 } from "./offset-table.js";
-import { MAP_BYTES, MAP_ENTRY_BYTES } from "./heap-bytes.js";
+import { MAP_BYTES, MAP_ENTRY_BYTES } from "./sized-map.js";
 
 export type { Committed };
 

@@ -3,7 +3,7 @@ export const PHASES = {
   open: 0,
   /** A framing error occurred. Earlier requests still run and get their responses, and then the connection closes. */
   unreadable: 1,
-  /** A request was rejected, or the broker is closing. No later request starts, but earlier ones get their responses. */
+  /** A request was rejected, or the broker closes. No later request starts, but earlier ones get their responses. */
   rejecting: 2,
   /** The connection waits briefly for its responses to be sent. */
   lingering: 3,

@@ -368,7 +368,7 @@ export class ClientConnection {
       return this.connection.destroy();
     if (!isStreaming) this.connection.finish();
     if (this.#phase === "lingering") return;
-    this.#phase = "lingering";
+    this.#phase = laterPhase(this.#phase, "lingering");
     const timer = this.services.world.clock.after(LINGER_MS, () => this.close());
     this.#closers.add(() => timer.cancel());
   }

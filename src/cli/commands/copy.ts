@@ -53,7 +53,11 @@ export function copyCommand(program: Command): void {
     )
     .option("--group <name>", "Copy only this group's offsets; repeatable (default: all groups)", repeatable)
     .addOption(new Option("--no-groups", "Do not copy group offsets").conflicts("group"))
-    .option("--replicas <count>", "Replication factor of created topics (default: same as the source)", replicaCount)
+    .option(
+      "--replicas <count>",
+      "Replication factor of created topics (default: the source's, at least the target's default)",
+      replicaCount,
+    )
     .option("--follow", "Keep copying new records, partitions and matching topics until Ctrl-C")
     .option("--final", "Exit with 1 unless the target has all records, and no transaction or group is active")
     .option("--skip-missing", "Continue even if source records were deleted before they were copied")

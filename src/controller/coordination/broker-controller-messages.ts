@@ -21,7 +21,7 @@ import type { OlderCommand } from "./legacy-admin-commands.js";
 import { isPeerReport, type PeerReport, type RelayedReport } from "./peer-reports.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
 import type { ShutdownDecision } from "./shutdown/shutdown-approval.js";
-import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
+import type { ShutdownWish } from "./shutdown/shutdown-request.js";
 
 /** A broker's session with the active controller of a quorum. */
 export const SESSION = "kontiki.controller.v1.Controller/Session";

@@ -12,7 +12,7 @@ import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
 import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
 import type { PeerReports } from "./peer-reports.js";
-import type { ControlledShutdown, ShutdownDrain } from "./shutdown/controlled-shutdown.js";
+import type { ControlledShutdown, ShutdownDrain } from "./shutdown/shutdown-request.js";
 import type { QuorumAdministration } from "./quorum-administration.js";
 import type { Reporter } from "./quorum-status-report.js";
 

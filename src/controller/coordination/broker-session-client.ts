@@ -36,7 +36,7 @@ import { LeaderlessEndReports } from "./leaderless-end-reports.js";
 import { toOlder } from "./legacy-admin-commands.js";
 import { PeerReports } from "./peer-reports.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
-import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
+import { ShutdownRequest } from "./shutdown/shutdown-request.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./broker-controller-messages.js";
 
 const REQUEST_MS = 10_000;

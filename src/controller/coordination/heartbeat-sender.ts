@@ -11,7 +11,7 @@ import type { SessionState } from "./broker-facing-interface.js";
 import { DiskHealth, LogEnds } from "./heartbeat-disk-status.js";
 import type { Membership } from "./broker-membership-interface.js";
 import { needsHeartbeats, type PeerReports } from "./peer-reports.js";
-import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
+import type { ShutdownRequest } from "./shutdown/shutdown-request.js";
 import type { ResponseOf } from "./broker-controller-messages.js";
 
 /** How often the broker checks for something to report, if the lease does not depend on heartbeats. */

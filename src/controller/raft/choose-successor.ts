@@ -3,7 +3,7 @@
  * stream opened by either side, but brokers must be able to connect to the active controller.
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import type { PeerConnections } from "./peer-connections.js";
 import { memberKey, type Member } from "./types.js";
 import { isCaughtUp } from "./voter-change.js";
@@ -17,12 +17,12 @@ type Streams = Pick<PeerConnections, "isReachable" | "hasDialed">;
  * Brokers could not connect to a successor that this node cannot reach, such as one whose DNS name is not published
  * yet.
  */
-function couldSucceed(raft: Raft, streams: Streams, voter: Member, nowMs: number): boolean {
+function couldSucceed(raft: RaftState, streams: Streams, voter: Member, nowMs: number): boolean {
   return streams.isReachable(voter.id) && isCaughtUp(raft, memberKey(voter), nowMs);
 }
 
 /** @param wanted the voter that the caller names, if any */
-export function chooseSuccessor(raft: Raft, streams: Streams, nowMs: number, wanted?: NodeId): Member | null {
+export function chooseSuccessor(raft: RaftState, streams: Streams, nowMs: number, wanted?: NodeId): Member | null {
   const isSuccessor = (voter: Member): boolean =>
     wanted === undefined ? couldSucceed(raft, streams, voter, nowMs) : voter.id === wanted;
   return raft.log.members.voters.find(isSuccessor) ?? null;
@@ -41,7 +41,7 @@ export class UndialedLeader {
   readonly #tried = new Set<NodeId>();
 
   /** @returns the voter to transfer leadership to now, if any. Only a leader knows which voters have caught up. */
-  successor(raft: Raft, streams: Streams, nowMs: number): NodeId | null {
+  successor(raft: RaftState, streams: Streams, nowMs: number): NodeId | null {
     for (const voter of raft.log.members.voters) {
       const { id } = voter;
       const hasDialed = streams.hasDialed(id);

@@ -13,7 +13,7 @@ import type { Effect, Event, Message, Timing } from "./core/messages.js";
 import { heartbeat } from "./core/replication-to-follower.js";
 import { step } from "./core/raft.js";
 import { mayRenew, renewalMs } from "./core/broker-lease-window.js";
-import { makeRaft, nextTickMs, type Raft } from "./core/raft-state.js";
+import { makeRaft, nextTickMs, type RaftState } from "./core/raft-state.js";
 import type { StateMachine } from "./quorum-interfaces.js";
 import { roleOf } from "./member-state-report.js";
 import type { OpenedDisk } from "./store/open-metadata-directory.js";
@@ -41,7 +41,7 @@ export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onResto
 }
 
 export class CoreLoop {
-  readonly raft: Raft;
+  readonly raft: RaftState;
   readonly roles: RoleHistory<RaftRole>;
   readonly #store: RaftStore;
   readonly #leaseClock: LeaseClock;

@@ -7,7 +7,7 @@ import {
   QUORUM_PREFIX,
   WAITING_FOR,
 } from "../../platform/base/stable-error-message-phrases.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import type { Identity } from "./store/meta-properties.js";
 import { isLearner, isVoter } from "./membership-codec-and-majority.js";
 import type { MemberStatus, QuorumConfig, QuorumStatus, Electorate } from "./quorum-interfaces.js";
@@ -15,7 +15,7 @@ import { memberKey, type Index, type Member, type MemberKey } from "./types.js";
 import type { Hello } from "./wire.js";
 
 export interface Seen {
-  readonly raft: Raft | null;
+  readonly raft: RaftState | null;
   readonly identity: Identity;
   readonly config: Pick<QuorumConfig, "peers" | "controllerAt" | "mayBootstrap" | "reads">;
   readonly applied: Index;
@@ -70,7 +70,7 @@ export function describeQuorum(seen: Seen): QuorumStatus {
   };
 }
 
-function memberStatus(raft: Raft, member: Member, { nowMs, wallMs, config, heard, gone }: Seen): MemberStatus {
+function memberStatus(raft: RaftState, member: Member, { nowMs, wallMs, config, heard, gone }: Seen): MemberStatus {
   const { id, directoryId, host, port } = member;
   const own = memberKey(member) === raft.key;
   const progress = raft.role.name === "leader" ? raft.role.progress.get(memberKey(member)) : undefined;

@@ -1,5 +1,5 @@
 /** Counts appended entries and times commits, for metrics only: a few comparisons after each step. */
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import type { Index } from "./types.js";
 
 export interface LogTotals {
@@ -20,7 +20,7 @@ export class LogMetrics {
     return { ...this.#totals };
   }
 
-  update(raft: Raft, nowMs: number): void {
+  update(raft: RaftState, nowMs: number): void {
     const last = raft.log.last.index;
     const leads = raft.role.name === "leader";
     // Entries in a snapshot do not count.

@@ -1,6 +1,6 @@
 /** A member's report of its own Raft state, for quorum diagrams. It is available even without a leader. */
 import type { RaftRole, Span } from "../../protocol/reports/quorum-view-types.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import { idOf } from "./describe-quorum-status.js";
 import { NO_MEMBERS, type Index } from "./types.js";
 import type { MemberReport } from "./quorum-interfaces.js";
@@ -9,7 +9,7 @@ import type { MemberReport } from "./quorum-interfaces.js";
 const NEWEST_ENTRIES = 24;
 
 interface Running {
-  readonly raft: Raft;
+  readonly raft: RaftState;
   readonly appliedIndex: Index;
   readonly roles: { readonly changes: readonly Span[] };
 }
@@ -51,6 +51,6 @@ export function memberReport(running: Running | null): MemberReport {
   return { state, members: log.members, roles: roles.changes };
 }
 
-export function roleOf({ role }: Raft): RaftRole {
+export function roleOf({ role }: RaftState): RaftRole {
   return role.name === "prospective" ? "pre-candidate" : role.name;
 }

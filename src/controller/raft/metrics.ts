@@ -3,14 +3,14 @@
  */
 import { RateSamples } from "../../platform/base/rate-samples.js";
 import type { World } from "../../platform/world/world.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import type { LogMetrics, LogTotals } from "./log-metrics.js";
 import { idOf } from "./describe-quorum-status.js";
 import { isVoter } from "./membership-codec-and-majority.js";
 import type { Index } from "./types.js";
 
 export interface Observed {
-  readonly raft: () => Raft | null;
+  readonly raft: () => RaftState | null;
   readonly applied: () => Index;
   readonly counters: LogMetrics;
   readonly traffic: {
@@ -25,7 +25,7 @@ export function observeQuorum(
   { meter, clock }: Pick<World, "meter" | "clock">,
   { raft, applied, counters, traffic }: Observed,
 ): void {
-  const gauge = (name: string, help: string, read: (raft: Raft) => number, none = 0) =>
+  const gauge = (name: string, help: string, read: (raft: RaftState) => number, none = 0) =>
     meter.observe(name, help, () => {
       const open = raft();
       return open === null ? none : read(open);
@@ -129,7 +129,7 @@ export function observeQuorum(
   );
 }
 
-function stateOf(raft: Raft | null): "leader" | "follower" | "candidate" | "observer" {
+function stateOf(raft: RaftState | null): "leader" | "follower" | "candidate" | "observer" {
   if (raft === null || !isVoter(raft.log.members, raft.key)) return "observer";
   if (raft.role.name === "leader" || raft.role.name === "follower") return raft.role.name;
   return "candidate";

@@ -16,7 +16,7 @@ import { maySubmit } from "./core/leader.js";
 import { mayChange } from "./core/membership.js";
 import { timingOf, type Event, type Timing } from "./core/messages.js";
 import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
 import type { Identity } from "./store/meta-properties.js";
 import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
@@ -167,7 +167,7 @@ class Driver implements Quorum {
     this.#core?.wake();
   }
 
-  get #raft(): Raft | null {
+  get #raft(): RaftState | null {
     return this.#core?.raft ?? null;
   }
 
@@ -300,7 +300,7 @@ class Driver implements Quorum {
     this.#counters.update(raft, this.world.clock.nowMs());
   }
 
-  #considerHandOver(raft: Raft): void {
+  #considerHandOver(raft: RaftState): void {
     if (this.#closing || this.#core?.isStepping === true) return;
     const to = this.#undialed.successor(raft, this.#peers, this.world.clock.nowMs());
     if (to === null) return;

@@ -1,7 +1,7 @@
 /** Validates a voter change and computes the resulting membership, and finds nodes to add as learners (KIP-853). */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { isSettled } from "./core/membership.js";
-import type { Raft } from "./core/raft-state.js";
+import type { RaftState } from "./core/raft-state.js";
 import { everyone, isQuorum } from "./membership-codec-and-majority.js";
 import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum-interfaces.js";
 import { memberKey, type Member, type MemberKey, type Membership } from "./types.js";
@@ -12,7 +12,7 @@ export const IN_PROGRESS = "a previous voter change, or the leader's first entry
 export type NextMembership =
   { readonly ok: true; readonly members: Membership } | Extract<ChangeResult, { readonly ok: false }>;
 
-export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): NextMembership {
+export function nextMembership(raft: RaftState, change: VoterChange, nowMs: number): NextMembership {
   const { voters, learners } = raft.log.members;
   const invalid = (message: string): NextMembership => ({ ok: false, error: "invalid", message });
   // Checked first, because an uncommitted membership may be rolled back, so no other check can rely on it.
@@ -55,7 +55,7 @@ export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): 
  * it again: any automatic replacement of its wiped disk (core/voter-replacement.ts) is cancelled too.
  */
 function withoutVoter(
-  raft: Raft,
+  raft: RaftState,
   { id, directoryId }: Pick<Member, "id" | "directoryId">,
   nowMs: number,
 ): NextMembership {
@@ -89,7 +89,7 @@ function withoutClaim({ id, directoryId, host, port }: Member): Member {
 }
 
 /** Whether the member had all committed entries at some point within the last election timeout. */
-export function isCaughtUp(raft: Raft, key: MemberKey, nowMs: number): boolean {
+export function isCaughtUp(raft: RaftState, key: MemberKey, nowMs: number): boolean {
   const progress = raft.role.name === "leader" ? raft.role.progress.get(key) : undefined;
   return key === raft.key || (progress !== undefined && nowMs - progress.caughtUpMs < raft.timing.electionMs);
 }

@@ -9,7 +9,7 @@ import {
   STAYS,
   type ControlledShutdown,
   type StopStanding,
-} from "../../../src/controller/coordination/shutdown/controlled-shutdown.js";
+} from "../../../src/controller/coordination/shutdown/shutdown-request.js";
 import type {
   BrokerRegistration,
   Coordination,

@@ -10,7 +10,7 @@ import type { BrokerSessionClient } from "../../../src/controller/coordination/b
 import { ControllerService } from "../../../src/controller/quorum/controller-service.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import { SESSION, type BrokerRequest } from "../../../src/controller/coordination/broker-controller-messages.js";
-import type { StopStanding } from "../../../src/controller/coordination/shutdown/controlled-shutdown.js";
+import type { StopStanding } from "../../../src/controller/coordination/shutdown/shutdown-request.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import type { Quorum } from "../../../src/controller/raft/quorum-interfaces.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";

@@ -17,7 +17,7 @@ import {
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
 import { mayRenew } from "../../../src/controller/raft/core/broker-lease-window.js";
-import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/raft-state.js";
+import { makeRaft, nextTickMs, type RaftState } from "../../../src/controller/raft/core/raft-state.js";
 import {
   encodeMembership,
   everyone,
@@ -70,7 +70,7 @@ type Write = Extract<Effect, { do: "save" | "append" | "truncate" | "reset" | "c
 
 export interface Node {
   readonly member: Member;
-  raft: Raft | null;
+  raft: RaftState | null;
   incarnation: number;
   readonly disk: TestDisk;
   /** Writes that have not reached the disk, and the number of writes requested in this incarnation. */
@@ -324,7 +324,7 @@ export class Cluster {
   /** For each term, the time until which its leader assumes that earlier leaders may still renew leases. */
   private readonly renewalEnds = new Map<number, number>();
 
-  private checkRenewals(raft: Raft | null): void {
+  private checkRenewals(raft: RaftState | null): void {
     if (raft?.role.name !== "leader") return;
     this.renewalEnds.set(raft.term, raft.renewedUntilMs);
     for (const { raft: earlier } of this.nodes.values())
@@ -545,7 +545,7 @@ export class Cluster {
   /** Advances time to the next timer of any node. */
   tick(): void {
     const due = this.alive()
-      .map((key) => ({ key, at: nextTickMs(this.node(key).raft as Raft) }))
+      .map((key) => ({ key, at: nextTickMs(this.node(key).raft as RaftState) }))
       .sort((a, b) => a.at - b.at)[0];
     if (due === undefined) return;
     this.now = Math.max(this.now, due.at);

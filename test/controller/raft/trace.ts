@@ -1,6 +1,6 @@
 /** Formats an effect as one short line, for transcripts. */
 import type { Effect, Message } from "../../../src/controller/raft/core/messages.js";
-import type { Raft } from "../../../src/controller/raft/core/raft-state.js";
+import type { RaftState } from "../../../src/controller/raft/core/raft-state.js";
 import type { Entry, LogPoint } from "../../../src/controller/raft/types.js";
 
 const point = (at: LogPoint) => `${at.index}@${at.term}`;
@@ -42,7 +42,7 @@ export function messageText(message: Message): string {
   }
 }
 
-export function traceOf(node: number, effect: Effect, raft: Raft): string[] {
+export function traceOf(node: number, effect: Effect, raft: RaftState): string[] {
   switch (effect.do) {
     case "save":
       return [

@@ -1,6 +1,6 @@
 /** A Raft quorum that is driven step by step from a script, and that records a transcript of the exchange. */
 import { TIMING, type Event } from "../../../src/controller/raft/core/messages.js";
-import { nextTickMs, type Raft } from "../../../src/controller/raft/core/raft-state.js";
+import { nextTickMs, type RaftState } from "../../../src/controller/raft/core/raft-state.js";
 import { memberKey, type Membership } from "../../../src/controller/raft/types.js";
 import { Cluster, member } from "./cluster.js";
 
@@ -32,7 +32,7 @@ export class Script {
     return memberKey((found.at(-1) as (typeof found)[number]).member);
   }
 
-  raft(id: number): Raft {
+  raft(id: number): RaftState {
     const { raft } = this.cluster.node(this.key(id));
     if (raft === null) throw new Error(`${id} is down`);
     return raft;

@@ -11,7 +11,7 @@ import type { GroupEntry, GroupStore } from "../group-store.js";
 import type { RebalanceRecorder } from "../history/rebalance-recorder.js";
 import { NO_MEMORY, type Caller, type MemberName, type Waiter } from "../member.js";
 import { postponeClassic, type Postponement } from "../clock-skip-member-deadlines.js";
-import { heapBytes } from "../heap-bytes.js";
+import { heapBytes } from "../sized-map.js";
 import { checkCommit } from "./committed-offset-rules.js";
 import {
   checkGroup,

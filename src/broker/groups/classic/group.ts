@@ -16,7 +16,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Client, Waiter } from "../member.js";
-import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-bytes.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 

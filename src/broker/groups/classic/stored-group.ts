@@ -1,5 +1,5 @@
 /** Converts a classic group to and from its persistent form. */
-import { heapBytes, MAP_BYTES } from "../heap-bytes.js";
+import { heapBytes, MAP_BYTES } from "../sized-map.js";
 import {
   NO_BYTES,
   NO_RECORD,

@@ -3,7 +3,7 @@ import { unreachable } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { findMember, type Caller, type Waiter, type Written } from "../member.js";
-import { ownCopy } from "../heap-bytes.js";
+import { ownCopy } from "../sized-map.js";
 import {
   extendSession,
   joinError,

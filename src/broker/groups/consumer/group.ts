@@ -11,7 +11,7 @@
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Client } from "../member.js";
-import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../heap-bytes.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import type { Held, Partitions } from "./partition-sets.js";
 
 export interface ConsumerGroup {

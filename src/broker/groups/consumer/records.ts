@@ -20,7 +20,7 @@ import {
   type CurrentAssignment,
 } from "./group.js";
 import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partition-sets.js";
-import { ownCopy } from "../heap-bytes.js";
+import { ownCopy } from "../sized-map.js";
 
 const VERSION = 0;
 const STATES: readonly MemberState[] = ["stable", "unrevoked", "unreleased"];

@@ -9,7 +9,7 @@
 import type { RebalanceReason } from "../../../protocol/reports/rebalance-history-types.js";
 import type { MemoryShare } from "../../../platform/world/memory-budget.js";
 import type { Client } from "../member.js";
-import { heapBytes } from "../heap-bytes.js";
+import { heapBytes } from "../sized-map.js";
 
 export const REBALANCES_MAX = 20;
 /** The maximum number of causes per rebalance. The first cause and the most recent ones are kept. */

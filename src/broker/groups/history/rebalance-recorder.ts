@@ -7,7 +7,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import type { CommitItem, GroupEntry, GroupStore } from "../group-store.js";
 import type { AnyGroup } from "../any-group-type-helpers.js";
 import { committed } from "../offsets.js";
-import { SizedMap, weightless } from "../heap-bytes.js";
+import { SizedMap, weightless } from "../sized-map.js";
 import {
   clipped,
   namedMember,

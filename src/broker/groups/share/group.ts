@@ -11,7 +11,7 @@
  */
 import type { Partitions } from "../consumer/partition-sets.js";
 import type { Client } from "../member.js";
-import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../heap-bytes.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import type { StatePartitions } from "./initialized-partition-tracking.js";
 
 export interface ShareGroup {

@@ -7,7 +7,7 @@ import type { MetadataImage } from "../../../controller/metadata/image-interface
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Partitions } from "../consumer/partition-sets.js";
 import { put, type UndoableChanges } from "../server-assigned/undoable-changes.js";
-import { heapBytes } from "../heap-bytes.js";
+import { heapBytes } from "../sized-map.js";
 import type { CurrentAssignment, Profile, ShareGroup } from "./group.js";
 import type { StatePartitions } from "./initialized-partition-tracking.js";
 

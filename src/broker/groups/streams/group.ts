@@ -12,7 +12,7 @@
  * Persistent state changes only through a `Change` (replayable-state-changes.ts).
  */
 import type { Client } from "../member.js";
-import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../heap-bytes.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import { FIRST_EPOCH } from "../server-assigned/epochs-and-topic-hash.js";
 import type { ConfiguredTopology } from "./configure-topology.js";
 import { NO_TASKS, type Tasks } from "./task-sets.js";

@@ -5,7 +5,7 @@
 import type { StreamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import { unreachable } from "../../../platform/base/assert.js";
 import { put, type UndoableChanges } from "../server-assigned/undoable-changes.js";
-import { heapBytes } from "../heap-bytes.js";
+import { heapBytes } from "../sized-map.js";
 import type { Topics } from "./configure-topology.js";
 import {
   NO_ASSIGNMENT,

@@ -14,7 +14,7 @@ import {
   type RequestOf,
 } from "../broker-controller-messages.js";
 import type { ShutdownQueue } from "./shutdown-queue.js";
-import { ShutdownRequest } from "./controlled-shutdown.js";
+import { ShutdownRequest } from "./shutdown-request.js";
 
 /** The quorum operations that a controller needs to shut down. */
 export interface LeavingQuorum {

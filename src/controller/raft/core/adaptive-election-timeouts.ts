@@ -6,7 +6,7 @@
  */
 import { quorumValue } from "../membership-codec-and-majority.js";
 import { minLeaderTimeoutMs } from "./messages.js";
-import { restartElectionTimer, type LeaderRole, type Raft } from "./raft-state.js";
+import { restartElectionTimer, type LeaderRole, type RaftState } from "./raft-state.js";
 
 /** How long a member uses the longer timeouts after it has observed a delay. */
 const OVERLOADED_MS = 60_000;
@@ -19,9 +19,9 @@ const OUTAGE_TIMEOUTS = 2;
  */
 const PRE_VOTE_DELAY = { minMs: 20, jitterMs: 80 };
 
-const isOverloaded = (raft: Raft, nowMs: number): boolean => nowMs < raft.overloadedUntilMs;
+const isOverloaded = (raft: RaftState, nowMs: number): boolean => nowMs < raft.overloadedUntilMs;
 
-export function noteDelay(raft: Raft, delayMs: number, nowMs: number): void {
+export function noteDelay(raft: RaftState, delayMs: number, nowMs: number): void {
   if (delayMs < OUTAGE_TIMEOUTS * raft.timing.electionMs) raft.overloadedUntilMs = nowMs + OVERLOADED_MS;
 }
 
@@ -29,13 +29,13 @@ export function noteDelay(raft: Raft, delayMs: number, nowMs: number): void {
  * Restarts a follower's timeouts on a message from the leader. The gap during a failover also counts as a delay, so
  * that a second election does not follow as quickly.
  */
-export function trustLeader(raft: Raft, nowMs: number): void {
+export function trustLeader(raft: RaftState, nowMs: number): void {
   const gapMs = nowMs - raft.heardMs;
   if (gapMs > (raft.timing.heartbeatMs + minLeaderTimeoutMs(raft.timing)) / 2) noteDelay(raft, gapMs, nowMs);
   awaitLeader(raft, nowMs, nowMs);
 }
 
-function awaitLeader(raft: Raft, sinceMs: number, nowMs: number): void {
+function awaitLeader(raft: RaftState, sinceMs: number, nowMs: number): void {
   const { electionMs } = raft.timing;
   if (isOverloaded(raft, nowMs)) {
     raft.trustUntilMs = sinceMs + OVERLOADED_TIMEOUTS * electionMs;
@@ -51,7 +51,7 @@ function awaitLeader(raft: Raft, sinceMs: number, nowMs: number): void {
 }
 
 /** Whether a majority has responded to this leader lately. */
-export function checkQuorum(raft: Raft, role: LeaderRole, nowMs: number): boolean {
+export function checkQuorum(raft: RaftState, role: LeaderRole, nowMs: number): boolean {
   const heardMs = quorumValue(raft.log.members, (key) =>
     key === raft.key ? nowMs : (role.progress.get(key)?.heardMs ?? -Infinity),
   );
@@ -68,7 +68,7 @@ export function checkQuorum(raft: Raft, role: LeaderRole, nowMs: number): boolea
  * Extends the timeouts after this process was paused for `forMs`. Messages from other members may still be unread, and
  * those members may have been paused too.
  */
-export function onProcessPause(raft: Raft, forMs: number, nowMs: number): void {
+export function onProcessPause(raft: RaftState, forMs: number, nowMs: number): void {
   const { role } = raft;
   const wasOverloaded = isOverloaded(raft, nowMs);
   noteDelay(raft, forMs, nowMs);

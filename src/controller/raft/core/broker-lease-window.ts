@@ -9,7 +9,7 @@
  */
 import { quorumValue } from "../membership-codec-and-majority.js";
 import { minLeaderTimeoutMs, type Timing } from "./messages.js";
-import type { LeaderRole, Raft } from "./raft-state.js";
+import type { LeaderRole, RaftState } from "./raft-state.js";
 
 /** The leader's clock may run slower than a follower's clock by this factor. */
 const DRIFT = 1.15;
@@ -18,13 +18,13 @@ const DRIFT = 1.15;
 export const renewalMs = (timing: Timing): number => Math.round(minLeaderTimeoutMs(timing));
 
 /** Begins a round of heartbeats. */
-export function beginRound(raft: Raft, role: LeaderRole, nowMs: number): void {
+export function beginRound(raft: RaftState, role: LeaderRole, nowMs: number): void {
   role.round++;
   const recent = role.rounds.filter(({ sentMs }) => nowMs - sentMs < renewalMs(raft.timing));
   role.rounds = [...recent, { round: role.round, sentMs: nowMs }];
 }
 
-export function mayRenew(raft: Raft, nowMs: number): boolean {
+export function mayRenew(raft: RaftState, nowMs: number): boolean {
   const { role } = raft;
   if (role.name !== "leader") return false;
   const acknowledged = quorumValue(raft.log.members, (key) =>
@@ -37,15 +37,16 @@ export function mayRenew(raft: Raft, nowMs: number): boolean {
 export const unstatedMs = ({ electionMs }: Timing): number => 2 * electionMs;
 
 /** Extends the leader's renewal deadline as this follower tracks it. Called before a round is acknowledged. */
-export function extendRenewal(raft: Raft, nowMs: number): void {
+export function extendRenewal(raft: RaftState, nowMs: number): void {
   const forMs = raft.leaderRenewalMs === null ? unstatedMs(raft.timing) : raft.leaderRenewalMs * DRIFT;
   raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs + forMs);
 }
 
 /** The remaining renewal period to include in a vote. It is at least 1, because the wire format omits 0. */
-export const renewalLeftMs = (raft: Raft, nowMs: number): number => Math.max(1, Math.ceil(raft.renewedUntilMs - nowMs));
+export const renewalLeftMs = (raft: RaftState, nowMs: number): number =>
+  Math.max(1, Math.ceil(raft.renewedUntilMs - nowMs));
 
 /** Records the remaining renewal period from a received vote. @param leftMs undefined in votes of older builds */
-export function learnRenewal(raft: Raft, leftMs: number | undefined, nowMs: number): void {
+export function learnRenewal(raft: RaftState, leftMs: number | undefined, nowMs: number): void {
   raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs + (leftMs ?? unstatedMs(raft.timing)));
 }

@@ -17,7 +17,7 @@ import {
   stepDown,
   voteIsDurable,
   type Outbox,
-  type Raft,
+  type RaftState,
 } from "./raft-state.js";
 
 /** After the leader's process exits, followers campaign in id order at this interval, so the first usually wins. */
@@ -30,7 +30,7 @@ const BACKOFF_MAX = 8;
 const DISK_TIMEOUTS_MAX = 10;
 
 /** Starts pre-votes, which find out whether an election could be won without changing any term. */
-export function startElection(raft: Raft, out: Outbox): void {
+export function startElection(raft: RaftState, out: Outbox): void {
   raft.leader = null;
   if (!voteIsDurable(raft)) return restartElectionTimer(raft, out.nowMs); // the current election is still in progress
   if (!mayCampaign(raft)) {
@@ -46,7 +46,7 @@ export function startElection(raft: Raft, out: Outbox): void {
   for (const voter of others(raft)) out.send(voter, { kind: "pre-vote", term: raft.term + 1, last: raft.log.last });
 }
 
-function becomeCandidate(raft: Raft, transfer: boolean, out: Outbox): void {
+function becomeCandidate(raft: RaftState, transfer: boolean, out: Outbox): void {
   raft.term++;
   raft.votedFor = raft.key;
   raft.leaderRenewalMs = null;
@@ -64,18 +64,18 @@ function becomeCandidate(raft: Raft, transfer: boolean, out: Outbox): void {
  * Extends the election timeout after the term and vote have been persisted. The extension is the duration of that
  * write, plus twice that duration for other members, which may have to persist the term and the vote separately.
  */
-export function onVoteSaved(raft: Raft, nowMs: number): void {
+export function onVoteSaved(raft: RaftState, nowMs: number): void {
   if (raft.leader !== null || raft.votedFor === null) return;
   raft.electionAtMs += Math.min(3 * (nowMs - raft.writing.savedMs), DISK_TIMEOUTS_MAX * raft.timing.electionMs);
 }
 
-function votesOf({ role }: Raft): Set<MemberKey> | undefined {
+function votesOf({ role }: RaftState): Set<MemberKey> | undefined {
   if (role.name === "candidate") return role.granted;
   return role.name === "prospective" ? role.votes : undefined;
 }
 
 /** Counts the votes. Called after each granted vote, and when the candidate's own vote becomes durable. */
-export function countVotes(raft: Raft, out: Outbox): void {
+export function countVotes(raft: RaftState, out: Outbox): void {
   if (raft.role.name !== "candidate") return;
   const { granted } = raft.role;
   if (voteIsDurable(raft)) granted.add(raft.key);
@@ -83,12 +83,12 @@ export function countVotes(raft: Raft, out: Outbox): void {
 }
 
 /** Leader stickiness: a member that is in contact with a leader grants no votes to other candidates. */
-function hasLiveLeader(raft: Raft, nowMs: number): boolean {
+function hasLiveLeader(raft: RaftState, nowMs: number): boolean {
   return raft.role.name === "leader" || (raft.leader !== null && nowMs < raft.trustUntilMs);
 }
 
 /** Responds to a pre-vote request. @returns whether the pre-vote was granted */
-export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-vote">, out: Outbox): boolean {
+export function onPreVote(raft: RaftState, from: MemberKey, request: MessageOf<"pre-vote">, out: Outbox): boolean {
   // A pre-vote from the leader means that the leader has stepped down.
   if (from === raft.leader && request.term > raft.term) replaceLeader(raft, out);
   const granted =
@@ -108,7 +108,7 @@ export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-v
   return granted;
 }
 
-export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, out: Outbox): void {
+export function onVote(raft: RaftState, from: MemberKey, request: MessageOf<"vote">, out: Outbox): void {
   const reject = () => out.send(from, { kind: "vote-answer", term: raft.term, granted: false });
   // While the leader is alive, a candidate must not even raise this member's term, except in a leadership transfer.
   if (request.term > raft.term && hasLiveLeader(raft, out.nowMs) && !request.transfer) return reject();
@@ -132,7 +132,7 @@ export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, 
 }
 
 export function onPreVoteResponse(
-  raft: Raft,
+  raft: RaftState,
   from: MemberKey,
   response: MessageOf<"pre-vote-answer">,
   out: Outbox,
@@ -143,7 +143,12 @@ export function onPreVoteResponse(
   if (isQuorum(raft.log.members, (key) => granted.has(key))) becomeCandidate(raft, false, out);
 }
 
-export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"vote-answer">, out: Outbox): void {
+export function onVoteResponse(
+  raft: RaftState,
+  from: MemberKey,
+  response: MessageOf<"vote-answer">,
+  out: Outbox,
+): void {
   const votes = votesOf(raft);
   if (votes === undefined || !response.granted) return;
   raft.role = { name: "candidate", granted: votes.add(from) };
@@ -152,7 +157,7 @@ export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<
 }
 
 /** Handles a leadership transfer: this member becomes a candidate immediately, exempt from leader stickiness. */
-export function onTimeoutNow(raft: Raft, from: MemberKey, out: Outbox): void {
+export function onTimeoutNow(raft: RaftState, from: MemberKey, out: Outbox): void {
   if (from !== raft.leader || raft.role.name !== "follower" || !mayCampaign(raft)) return;
   stepDown(raft, out);
   becomeCandidate(raft, true, out);
@@ -164,7 +169,7 @@ export function onTimeoutNow(raft: Raft, from: MemberKey, out: Outbox): void {
  * @returns false if the message is stale
  */
 export function settleTerm(
-  raft: Raft,
+  raft: RaftState,
   from: MemberKey,
   message: Exclude<Message, { kind: "vote" | "pre-vote" }>,
   out: Outbox,
@@ -182,13 +187,13 @@ export function settleTerm(
 }
 
 /** The leader's process has ended. */
-export function onLeaderGone(raft: Raft, out: Outbox): void {
+export function onLeaderGone(raft: RaftState, out: Outbox): void {
   raft.heardMs = -Infinity;
   replaceLeader(raft, out);
 }
 
 /** Forgets a leader that has exited or stepped down, so that this member can vote and campaign without a timeout. */
-function replaceLeader(raft: Raft, out: Outbox): void {
+function replaceLeader(raft: RaftState, out: Outbox): void {
   const gone = raft.leader;
   raft.leader = null;
   scheduleEarlyElection(raft, gone, out);
@@ -200,13 +205,13 @@ function replaceLeader(raft: Raft, out: Outbox): void {
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
-export function onVoterConnected(raft: Raft, out: Outbox): void {
+export function onVoterConnected(raft: RaftState, out: Outbox): void {
   if (raft.role.name === "candidate" || raft.leader !== null) return;
   scheduleEarlyElection(raft, null, out);
 }
 
 /** Schedules an election after a delay based on id order. A removed member is last, because it rarely has to lead. */
-function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Outbox): void {
+function scheduleEarlyElection(raft: RaftState, gone: MemberKey | null, out: Outbox): void {
   const ranks = raft.log.members.voters
     .map(memberKey)
     .filter((key) => key !== gone)
@@ -217,6 +222,6 @@ function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Outbox):
   raft.electionAtMs = Math.min(raft.electionAtMs, out.nowMs + delayMs + spreadMs);
 }
 
-function others(raft: Raft): readonly MemberKey[] {
+function others(raft: RaftState): readonly MemberKey[] {
   return raft.log.members.voters.map(memberKey).filter((key) => key !== raft.key);
 }

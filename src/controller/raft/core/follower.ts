@@ -4,10 +4,10 @@ import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from
 import type { MessageOf } from "./messages.js";
 import { trustLeader } from "./adaptive-election-timeouts.js";
 import { extendRenewal } from "./broker-lease-window.js";
-import type { Outbox, Raft } from "./raft-state.js";
+import type { Outbox, RaftState } from "./raft-state.js";
 
 /** A message from the leader of this term arrived. */
-function onLeaderMessage(raft: Raft, from: MemberKey, out: Outbox): void {
+function onLeaderMessage(raft: RaftState, from: MemberKey, out: Outbox): void {
   assert(raft.role.name !== "leader", "one leader a term");
   if (raft.role.name !== "follower") raft.role = { name: "follower" };
   raft.leader = from;
@@ -17,7 +17,7 @@ function onLeaderMessage(raft: Raft, from: MemberKey, out: Outbox): void {
   raft.heardFrom = from;
 }
 
-export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append">, out: Outbox): void {
+export function onAppend(raft: RaftState, from: MemberKey, append: MessageOf<"append">, out: Outbox): void {
   raft.leaderRenewalMs = append.renewalMs ?? raft.leaderRenewalMs;
   onLeaderMessage(raft, from, out);
   const { log } = raft;
@@ -57,7 +57,7 @@ export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append"
 }
 
 /** The last point where a log that contains `previous` may agree with this one. */
-function hintFor(raft: Raft, previous: LogPoint): LogPoint {
+function hintFor(raft: RaftState, previous: LogPoint): LogPoint {
   const { log } = raft;
   const index = Math.max(
     log.lastWithin(Math.min(previous.index - 1, log.last.index), previous.term),
@@ -72,7 +72,7 @@ function hintFor(raft: Raft, previous: LogPoint): LogPoint {
  * commit index is used only once it points to an entry of the leader's own term. Only then does it cover all commits of
  * earlier terms, which may have relied on entries that this member lost.
  */
-function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out: Outbox): void {
+function learnRepair(raft: RaftState, append: MessageOf<"append">, agreed: Index, out: Outbox): void {
   const { repair } = raft;
   if (repair === null) return;
   if (repair.upTo === null && append.commit <= agreed && raft.log.termAt(append.commit) === append.term)
@@ -80,13 +80,13 @@ function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out
   endRepair(raft, out);
 }
 
-export function endRepair(raft: Raft, out: Outbox): void {
+export function endRepair(raft: RaftState, out: Outbox): void {
   if (raft.repair?.upTo === null || raft.repair === null || raft.writing.durable < raft.repair.upTo) return;
   raft.repair = null;
   out.push({ do: "repaired" });
 }
 
-export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snapshot">, out: Outbox): void {
+export function onSnapshot(raft: RaftState, from: MemberKey, message: MessageOf<"snapshot">, out: Outbox): void {
   onLeaderMessage(raft, from, out);
   const { point, total, position, chunk, round } = message;
   const reply = (next: number, done: boolean) =>
@@ -122,7 +122,7 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
 }
 
 /** Adopts a verified, durable snapshot. The log may have advanced in the meantime, so no index is ever lowered. */
-export function onInstalled(raft: Raft, snapshot: Snapshot, out: Outbox): void {
+export function onInstalled(raft: RaftState, snapshot: Snapshot, out: Outbox): void {
   const incoming = raft.incoming;
   assert(incoming !== null && incoming.index === snapshot.index, "the installed snapshot is the incoming one");
   raft.incoming = null;
@@ -154,7 +154,7 @@ export function onInstalled(raft: Raft, snapshot: Snapshot, out: Outbox): void {
   endRepair(raft, out);
 }
 
-export function onInstallFailed(raft: Raft, point: LogPoint): void {
+export function onInstallFailed(raft: RaftState, point: LogPoint): void {
   // The leader will send the snapshot again from the start.
   if (raft.incoming?.index === point.index && raft.incoming.term === point.term) raft.incoming = null;
 }

@@ -11,12 +11,12 @@ import { noteDelay } from "./adaptive-election-timeouts.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./replication-to-follower.js";
 import { confirmReads } from "./reads.js";
 import { beginRound } from "./broker-lease-window.js";
-import { stepDown, type LeaderRole, type Outbox, type Progress, type Raft } from "./raft-state.js";
+import { stepDown, type LeaderRole, type Outbox, type Progress, type RaftState } from "./raft-state.js";
 
 /** The maximum delay before followers are sent a new commit index while later entries are still uncommitted. */
 const COMMIT_NOTICE_MS = 5;
 
-export function becomeLeader(raft: Raft, out: Outbox): void {
+export function becomeLeader(raft: RaftState, out: Outbox): void {
   const { nowMs } = out;
   const silentSinceMs =
     raft.role.name === "candidate" && raft.role.granted.has(raft.heardFrom ?? "") ? nowMs : raft.heardMs;
@@ -48,7 +48,7 @@ export function becomeLeader(raft: Raft, out: Outbox): void {
   appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
 }
 
-function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Outbox): void {
+function appendOwn(raft: RaftState, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Outbox): void {
   out.append([{ index: raft.log.last.index + 1, term: raft.term, kind: what.kind, payload: what.payload }]);
   role.uncommittedBytes += what.payload.length;
   // A membership takes effect as soon as it is appended.
@@ -58,7 +58,7 @@ function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "pay
 }
 
 /** Whether a proposal would be accepted. The driver checks it first. */
-export function maySubmit(raft: Raft, bytes: number): boolean {
+export function maySubmit(raft: RaftState, bytes: number): boolean {
   return (
     raft.role.name === "leader" &&
     raft.role.transfer === null &&
@@ -67,7 +67,7 @@ export function maySubmit(raft: Raft, bytes: number): boolean {
 }
 
 export function propose(
-  raft: Raft,
+  raft: RaftState,
   entry: { readonly kind: "data" | "members"; readonly payload: Uint8Array },
   out: Outbox,
 ): void {
@@ -85,7 +85,7 @@ export function propose(
   appendOwn(raft, role, entry, out);
 }
 
-export function onLeaderTick(raft: Raft, role: LeaderRole, out: Outbox): void {
+export function onLeaderTick(raft: RaftState, role: LeaderRole, out: Outbox): void {
   const { nowMs } = out;
   // Abort a leadership transfer whose target was not elected in time.
   if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null;
@@ -95,7 +95,12 @@ export function onLeaderTick(raft: Raft, role: LeaderRole, out: Outbox): void {
   announce(raft, role, out);
 }
 
-export function onAppendResponse(raft: Raft, from: MemberKey, response: MessageOf<"append-answer">, out: Outbox): void {
+export function onAppendResponse(
+  raft: RaftState,
+  from: MemberKey,
+  response: MessageOf<"append-answer">,
+  out: Outbox,
+): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const progress = role.progress.get(from);
@@ -110,7 +115,7 @@ export function onAppendResponse(raft: Raft, from: MemberKey, response: MessageO
 }
 
 function onAppendAccepted(
-  raft: Raft,
+  raft: RaftState,
   role: LeaderRole,
   from: MemberKey,
   progress: Progress,
@@ -138,7 +143,7 @@ function onAppendAccepted(
   if (raft.role === role) finishTransfer(raft, role, from, out);
 }
 
-function onAppendRejected(raft: Raft, progress: Progress, response: MessageOf<"append-answer">): void {
+function onAppendRejected(raft: RaftState, progress: Progress, response: MessageOf<"append-answer">): void {
   // The rejection is stale.
   if (response.previous <= progress.match || progress.state === "snapshot") return;
   // The rejection belongs to an earlier probe.
@@ -156,7 +161,7 @@ function onAppendRejected(raft: Raft, progress: Progress, response: MessageOf<"a
 }
 
 export function onSnapshotResponse(
-  raft: Raft,
+  raft: RaftState,
   from: MemberKey,
   response: MessageOf<"snapshot-answer">,
   out: Outbox,
@@ -182,7 +187,7 @@ export function onSnapshotResponse(
 }
 
 /** Commits the entries that a quorum has on disk, but only if the last of them belongs to the current term. */
-export function tryCommit(raft: Raft, out: Outbox): void {
+export function tryCommit(raft: RaftState, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const reached = quorumValue(raft.log.members, (key) =>
@@ -205,13 +210,13 @@ function announceCommitSoon(role: LeaderRole, out: Outbox): void {
 }
 
 /** Steps down after the leader's own removal is committed, and makes the most up-to-date voter campaign. */
-function leave(raft: Raft, role: LeaderRole, out: Outbox): void {
+function leave(raft: RaftState, role: LeaderRole, out: Outbox): void {
   const successor = mostAdvanced(raft, role);
   if (successor !== null) out.send(successor, { kind: "timeout-now", term: raft.term });
   stepDown(raft, out);
 }
 
-export function onPeerConnected(raft: Raft, role: LeaderRole, peer: MemberKey, out: Outbox): void {
+export function onPeerConnected(raft: RaftState, role: LeaderRole, peer: MemberKey, out: Outbox): void {
   const progress = role.progress.get(peer);
   if (progress === undefined) return;
   restart(raft, progress);
@@ -227,7 +232,7 @@ export function onPeerLost(role: LeaderRole, peer: MemberKey): void {
 }
 
 /** Starts a leadership transfer. Proposals are rejected, and the successor campaigns once it has the whole log. */
-export function onTransfer(raft: Raft, to: MemberKey | null, out: Outbox): void {
+export function onTransfer(raft: RaftState, to: MemberKey | null, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader" || role.transfer !== null) return;
   const successor = to ?? mostAdvanced(raft, role);
@@ -236,12 +241,12 @@ export function onTransfer(raft: Raft, to: MemberKey | null, out: Outbox): void 
   finishTransfer(raft, role, successor, out);
 }
 
-function finishTransfer(raft: Raft, role: LeaderRole, responder: MemberKey, out: Outbox): void {
+function finishTransfer(raft: RaftState, role: LeaderRole, responder: MemberKey, out: Outbox): void {
   if (role.transfer?.to !== responder || role.progress.get(responder)?.match !== raft.log.last.index) return;
   out.send(responder, { kind: "timeout-now", term: raft.term });
 }
 
-function mostAdvanced(raft: Raft, role: LeaderRole): MemberKey | null {
+function mostAdvanced(raft: RaftState, role: LeaderRole): MemberKey | null {
   let best: { readonly key: MemberKey; readonly match: number } | null = null;
   for (const key of raft.log.members.voters.map(memberKey)) {
     const progress = role.progress.get(key);

@@ -4,13 +4,13 @@
  */
 import { votersChanged } from "../membership-codec-and-majority.js";
 import { memberKey, type Membership } from "../types.js";
-import type { Raft } from "./raft-state.js";
+import type { RaftState } from "./raft-state.js";
 
 /**
  * The previous change must be committed, and so must an entry of this term: otherwise two leaders in a row could each
  * change one voter of the same membership, and their majorities might not overlap.
  */
-export function mayChange(raft: Raft, to: Membership): boolean {
+export function mayChange(raft: RaftState, to: Membership): boolean {
   const { role, log } = raft;
   if (role.name !== "leader" || role.transfer !== null) return false;
   if (!isSettled(raft)) return false;
@@ -19,6 +19,6 @@ export function mayChange(raft: Raft, to: Membership): boolean {
 }
 
 /** Whether this leader has committed both the current membership and an entry of its own term. */
-export function isSettled({ role, log, commit }: Raft): boolean {
+export function isSettled({ role, log, commit }: RaftState): boolean {
   return role.name === "leader" && log.membersIndex <= commit && commit >= role.firstIndex;
 }

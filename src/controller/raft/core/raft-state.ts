@@ -18,7 +18,7 @@ import {
 import type { InMemoryLog } from "./in-memory-log.js";
 import type { Effect, Message, MessageOf, Timing } from "./messages.js";
 
-export interface Raft {
+export interface RaftState {
   readonly self: Member;
   readonly key: MemberKey;
   readonly timing: Timing;
@@ -192,7 +192,13 @@ export interface Restored {
   readonly corrupt: boolean;
 }
 
-export function makeRaft(self: Member, restored: Restored, timing: Timing, draw: () => number, nowMs: number): Raft {
+export function makeRaft(
+  self: Member,
+  restored: Restored,
+  timing: Timing,
+  draw: () => number,
+  nowMs: number,
+): RaftState {
   const { log, snapshot } = restored;
   const applied = snapshot?.index ?? 0;
   assert(log.base.index <= applied, "a snapshot covers everything before the log");
@@ -235,7 +241,7 @@ export class Outbox {
   readonly effects: Effect[] = [];
 
   constructor(
-    readonly raft: Raft,
+    readonly raft: RaftState,
     readonly nowMs: number,
   ) {}
 
@@ -310,12 +316,12 @@ export class Outbox {
 }
 
 /** The vote of this term is on the disk. */
-export function voteIsDurable(raft: Raft): boolean {
+export function voteIsDurable(raft: RaftState): boolean {
   return raft.writing.savedAt <= raft.writing.synced;
 }
 
 /** Becomes a follower in the same term. The vote is kept: another candidate of this term must not get it too. */
-export function stepDown(raft: Raft, out: Outbox): void {
+export function stepDown(raft: RaftState, out: Outbox): void {
   failReads(raft, out);
   raft.role = { name: "follower" };
   raft.leader = null;
@@ -323,7 +329,7 @@ export function stepDown(raft: Raft, out: Outbox): void {
 }
 
 /** Moves to a higher term as a follower; the vote of the old term has no meaning in it. */
-export function enterTerm(raft: Raft, term: Term, out: Outbox): void {
+export function enterTerm(raft: RaftState, term: Term, out: Outbox): void {
   assert(term > raft.term, "terms only rise");
   failReads(raft, out);
   raft.term = term;
@@ -335,22 +341,22 @@ export function enterTerm(raft: Raft, term: Term, out: Outbox): void {
   out.save();
 }
 
-export function restartElectionTimer(raft: Raft, nowMs: number): void {
+export function restartElectionTimer(raft: RaftState, nowMs: number): void {
   raft.electionAtMs = nowMs + raft.timing.electionMs * (1 + raft.draw());
 }
 
-function failReads(raft: Raft, out: Outbox): void {
+function failReads(raft: RaftState, out: Outbox): void {
   if (raft.role.name !== "leader") return;
   for (const read of raft.role.reads) out.push({ do: "read-failed", id: read.id });
   raft.role.reads.length = 0;
 }
 
 /** A member that may lack acknowledged entries must not vote: it might elect a leader that lacks them too. */
-export function mayVote(raft: Raft): boolean {
+export function mayVote(raft: RaftState): boolean {
   return raft.repair === null;
 }
 
-export function mayCampaign(raft: Raft): boolean {
+export function mayCampaign(raft: RaftState): boolean {
   return mayVote(raft) && !raft.stalled && (isVoter(raft.log.members, raft.key) || mayStillBeNeeded(raft));
 }
 
@@ -358,17 +364,17 @@ export function mayCampaign(raft: Raft): boolean {
  * Whether this member's removal is still uncommitted. If only its log has that entry, possibly no other member can win,
  * so it must be able to lead until the entry is replicated. Ongaro's thesis, §4.2.2.
  */
-function mayStillBeNeeded({ log, commit, key }: Raft): boolean {
+function mayStillBeNeeded({ log, commit, key }: RaftState): boolean {
   return log.membersIndex > commit && isVoter(log.membersAt(log.membersIndex - 1), key);
 }
 
 /** The time at which the driver should deliver the next `tick` event. */
-export function nextTickMs(raft: Raft): number {
+export function nextTickMs(raft: RaftState): number {
   return raft.role.name === "leader" ? Math.min(raft.role.heartbeatAtMs, raft.trustUntilMs) : raft.electionAtMs;
 }
 
 /** Asserts the invariants that hold between any two events. */
-export function checkRaft(raft: Raft): void {
+export function checkRaft(raft: RaftState): void {
   const { log, writing, role } = raft;
   assert(log.base.index <= (raft.snapshot?.index ?? 0), "compacted entries are in a snapshot");
   assert(raft.commit >= (raft.snapshot?.index ?? 0), "a snapshot has only committed entries");

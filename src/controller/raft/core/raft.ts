@@ -37,9 +37,9 @@ import {
 import type { Effect, Event, Message } from "./messages.js";
 import { checkQuorum, onProcessPause } from "./adaptive-election-timeouts.js";
 import { onRead } from "./reads.js";
-import { checkRaft, Outbox, stepDown, type Raft } from "./raft-state.js";
+import { checkRaft, Outbox, stepDown, type RaftState } from "./raft-state.js";
 
-export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[] {
+export function step(raft: RaftState, event: Event, nowMs: number): readonly Effect[] {
   const out = new Outbox(raft, nowMs);
   const before = leadership(raft);
   switch (event.kind) {
@@ -111,7 +111,7 @@ function causeOf(event: Event, hasLed: boolean, isNewTerm: boolean): LeaderLossC
   return isNewTerm ? "newer-term" : "removed";
 }
 
-function onTick(raft: Raft, out: Outbox): void {
+function onTick(raft: RaftState, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader") {
     if (out.nowMs >= raft.electionAtMs) startElection(raft, out);
@@ -123,7 +123,7 @@ function onTick(raft: Raft, out: Outbox): void {
   }
 }
 
-function onMessage(raft: Raft, from: MemberKey, message: Message, out: Outbox): void {
+function onMessage(raft: RaftState, from: MemberKey, message: Message, out: Outbox): void {
   // A pre-vote does not count as contact: a node that cannot receive sends them forever, but its broker is unusable.
   if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   const progress = raft.role.name === "leader" ? raft.role.progress.get(from) : undefined;
@@ -152,7 +152,7 @@ function onMessage(raft: Raft, from: MemberKey, message: Message, out: Outbox): 
 }
 
 /** Writes are durable: sends the messages that waited for them, and counts votes and commits that need them. */
-function onSynced(raft: Raft, writes: number, out: Outbox): void {
+function onSynced(raft: RaftState, writes: number, out: Outbox): void {
   const { writing } = raft;
   assert(writes >= writing.synced && writes <= writing.count, "a sync covers only requested writes");
   if (writing.synced < writing.savedAt && writing.savedAt <= writes) onVoteSaved(raft, out.nowMs);
@@ -173,7 +173,7 @@ function onSynced(raft: Raft, writes: number, out: Outbox): void {
 }
 
 /** Keeps entries since the previous snapshot, so that a follower that is a little behind needs no snapshot. */
-function onCompacted(raft: Raft, snapshot: Snapshot, out: Outbox): void {
+function onCompacted(raft: RaftState, snapshot: Snapshot, out: Outbox): void {
   assert(snapshot.index <= raft.applied, "a snapshot has only applied entries");
   // A newer snapshot from the leader was installed in the meantime.
   if (snapshot.index <= (raft.snapshot?.index ?? 0)) return;
@@ -183,7 +183,7 @@ function onCompacted(raft: Raft, snapshot: Snapshot, out: Outbox): void {
   if (keep !== null && keep.index > raft.log.base.index) out.compact({ index: keep.index, term: keep.term });
 }
 
-function applyCommitted(raft: Raft, out: Outbox): void {
+function applyCommitted(raft: RaftState, out: Outbox): void {
   if (raft.applied >= raft.commit) return;
   const entries = raft.log.slice(raft.applied + 1, raft.commit + 1);
   assert(entries.length === raft.commit - raft.applied, "committed entries are in the log");
@@ -192,7 +192,7 @@ function applyCommitted(raft: Raft, out: Outbox): void {
   out.push({ do: "apply", entries });
 }
 
-function leadership(raft: Raft): Omit<Extract<Effect, { do: "lead" }>, "do"> {
+function leadership(raft: RaftState): Omit<Extract<Effect, { do: "lead" }>, "do"> {
   const { role } = raft;
   return {
     leader: raft.leader,

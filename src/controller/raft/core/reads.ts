@@ -4,9 +4,9 @@
  */
 import { isQuorum } from "../membership-codec-and-majority.js";
 import { announce } from "./replication-to-follower.js";
-import type { Outbox, Raft } from "./raft-state.js";
+import type { Outbox, RaftState } from "./raft-state.js";
 
-export function onRead(raft: Raft, id: number, out: Outbox): void {
+export function onRead(raft: RaftState, id: number, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader" || role.reads.length >= raft.timing.readsMax) {
     out.push({ do: "read-failed", id });
@@ -17,7 +17,7 @@ export function onRead(raft: Raft, id: number, out: Outbox): void {
 }
 
 /** Assigns new reads an index and a round, and completes those whose round a quorum has acknowledged. */
-export function confirmReads(raft: Raft, out: Outbox): void {
+export function confirmReads(raft: RaftState, out: Outbox): void {
   const { role } = raft;
   if (role.name !== "leader" || role.reads.length === 0) return;
   if (raft.commit < role.firstIndex) return; // the commits of earlier terms are not known yet

@@ -4,10 +4,10 @@ import { everyone } from "../membership-codec-and-majority.js";
 import { memberKey, ORIGIN, type Index, type MemberKey } from "../types.js";
 import type { MessageOf } from "./messages.js";
 import { renewalMs } from "./broker-lease-window.js";
-import type { LeaderRole, Outbox, Progress, Raft } from "./raft-state.js";
+import type { LeaderRole, Outbox, Progress, RaftState } from "./raft-state.js";
 
 /** Adds and removes progress entries to match the current members. */
-export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void {
+export function trackMembers(raft: RaftState, role: LeaderRole, nowMs: number): void {
   const wanted = new Set(everyone(raft.log.members).map(memberKey));
   for (const key of [...role.progress.keys()]) if (!wanted.has(key)) role.progress.delete(key);
   for (const key of wanted) {
@@ -35,7 +35,7 @@ export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void 
  * Resets a follower's progress after a reconnect. Messages in flight are lost, and the follower may have lost entries
  * to corruption, so the leader probes again from the end of its log.
  */
-export function restart(raft: Raft, progress: Progress): void {
+export function restart(raft: RaftState, progress: Progress): void {
   progress.match = 0;
   progress.goal = raft.commit;
   progress.snapshot = null;
@@ -58,7 +58,7 @@ export function arrived(progress: Progress, match: Index): void {
 }
 
 /** Sends as many entries as fit into the pipeline. */
-export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Outbox): void {
+export function replicate(raft: RaftState, role: LeaderRole, key: MemberKey, out: Outbox): void {
   const progress = role.progress.get(key);
   if (progress === undefined) return;
   if (progress.state === "probe" && !progress.paused) {
@@ -76,7 +76,7 @@ export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Out
 }
 
 /** Sends one append. @returns false if the entries were compacted and a snapshot transfer was started instead */
-function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): boolean {
+function sendEntries(raft: RaftState, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): boolean {
   const previous = progress.next - 1;
   const term = raft.log.termAt(previous);
   if (term === null) {
@@ -100,7 +100,7 @@ function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Pro
   return true;
 }
 
-function beginSnapshot(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): void {
+function beginSnapshot(raft: RaftState, role: LeaderRole, key: MemberKey, progress: Progress, out: Outbox): void {
   assert(raft.snapshot !== null, "compacted entries are in a snapshot");
   probe(progress);
   progress.state = "snapshot";
@@ -109,7 +109,7 @@ function beginSnapshot(raft: Raft, role: LeaderRole, key: MemberKey, progress: P
 }
 
 export function sendChunk(
-  raft: Raft,
+  raft: RaftState,
   role: LeaderRole,
   key: MemberKey,
   progress: Progress,
@@ -139,7 +139,7 @@ export function sendChunk(
  * Builds a heartbeat that always passes the log consistency check, so that it can be sent between any two messages.
  * Returns null if this member is not the leader.
  */
-export function heartbeat({ term, commit, role }: Raft): MessageOf<"append"> | null {
+export function heartbeat({ term, commit, role }: RaftState): MessageOf<"append"> | null {
   return role.name === "leader"
     ? { kind: "append", term, previous: ORIGIN, entries: [], commit, round: role.round }
     : null;
@@ -149,7 +149,7 @@ export function heartbeat({ term, commit, role }: Raft): MessageOf<"append"> | n
  * Sends an empty append to all members, with round and commit index. It also checks that the logs agree up to the last
  * sent entry.
  */
-export function announce(raft: Raft, role: LeaderRole, out: Outbox): void {
+export function announce(raft: RaftState, role: LeaderRole, out: Outbox): void {
   for (const [key, progress] of role.progress) {
     if (progress.state === "lost") continue;
     const term = raft.log.termAt(progress.next - 1);

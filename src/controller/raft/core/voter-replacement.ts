@@ -6,7 +6,7 @@
  */
 import { memberKey, type Member, type Membership } from "../types.js";
 import { mayChange } from "./membership.js";
-import type { LeaderRole, Raft } from "./raft-state.js";
+import type { LeaderRole, RaftState } from "./raft-state.js";
 
 export interface VoterReplacement {
   readonly members: Membership;
@@ -27,7 +27,7 @@ export function withNewLearner({ voters, learners }: Membership, { id, directory
 }
 
 /** The next step to replace a wiped voter; null if there is none now. */
-export function nextReplacement(raft: Raft, nowMs: number): VoterReplacement | null {
+export function nextReplacement(raft: RaftState, nowMs: number): VoterReplacement | null {
   const { role, log } = raft;
   if (role.name !== "leader" || log.members.learners.every((member) => member.replaces === undefined)) return null;
   for (const who of [...log.members.learners].sort((a, b) => a.id - b.id)) {
@@ -37,7 +37,7 @@ export function nextReplacement(raft: Raft, nowMs: number): VoterReplacement | n
   return null;
 }
 
-function replacementOf(raft: Raft, role: LeaderRole, who: Member, nowMs: number): VoterReplacement | null {
+function replacementOf(raft: RaftState, role: LeaderRole, who: Member, nowMs: number): VoterReplacement | null {
   // Another node with this leader's id must not remove it.
   if (who.replaces === undefined || who.id === raft.self.id) return null;
   const { voters, learners } = raft.log.members;

@@ -33,7 +33,7 @@ export const UNASSIGNED = -1;
  * An assignor's working state. Topics, partitions and member classes are array indexes, so that tens of thousands of
  * partitions can be assigned within milliseconds.
  */
-export class Board {
+export class AssignorState {
   readonly topicIds: readonly Uuid[];
   readonly #numbers: ReadonlyMap<Uuid, number>;
   /** The partitions of topic t have the indexes from first[t] (inclusive) to first[t + 1] (exclusive). */

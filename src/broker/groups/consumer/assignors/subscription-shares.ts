@@ -3,7 +3,7 @@
  * subscription. Partitions move between classes, along chains of common topics, until no move improves the balance.
  */
 import { MinHeap } from "../../../../platform/base/min-heap.js";
-import { type Board, type MemberClass, UNASSIGNED } from "./assignor.js";
+import { type AssignorState, type MemberClass, UNASSIGNED } from "./assignor.js";
 
 /**
  * The maximum number of (class, topic) pairs to visit. A few hundred distinct subscriptions stay below the limit.
@@ -11,7 +11,7 @@ import { type Board, type MemberClass, UNASSIGNED } from "./assignor.js";
  */
 const STEPS_MAX = 500_000;
 
-export function balanceShares(classes: readonly MemberClass[], board: Board): SubscriptionShares {
+export function balanceShares(classes: readonly MemberClass[], board: AssignorState): SubscriptionShares {
   const shares = new SubscriptionShares(classes, board);
   shares.shareOut();
   shares.balance();
@@ -27,7 +27,7 @@ export class SubscriptionShares {
 
   constructor(
     readonly classes: readonly MemberClass[],
-    readonly board: Board,
+    readonly board: AssignorState,
   ) {
     this.#loads = new Float64Array(classes.length);
     this.#has = board.topicIds.map(() => new Int32Array(classes.length));

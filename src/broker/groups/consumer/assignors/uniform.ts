@@ -8,7 +8,7 @@
 import { assert } from "../../../../platform/base/assert.js";
 import type { Uuid } from "../../../../platform/base/branded-id-types.js";
 import type { Partitions } from "../partition-sets.js";
-import { type AssignedMember, type AssignorInput, Board, UNASSIGNED } from "./assignor.js";
+import { type AssignedMember, type AssignorInput, AssignorState, UNASSIGNED } from "./assignor.js";
 import { balanceShares } from "./subscription-shares.js";
 
 /**
@@ -17,12 +17,12 @@ import { balanceShares } from "./subscription-shares.js";
  */
 interface Hand {
   readonly member: AssignedMember;
-  readonly held: number[]; // Partition indexes in the `Board`.
+  readonly held: number[]; // Partition indexes in the `AssignorState`.
   changed: boolean;
 }
 
 export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
-  const board = new Board(input);
+  const board = new AssignorState(input);
   const hands = input.classes.map(({ members }, i) => {
     const wanted = new Uint8Array(board.topicIds.length);
     for (const topic of board.wants[i] ?? []) wanted[topic] = 1;
@@ -43,7 +43,13 @@ export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
 }
 
 /** Each member begins with its last target, without partitions that no longer exist or that it is not subscribed to. */
-function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: Uint8Array, classIndex: number): Hand {
+function takeBefore(
+  member: AssignedMember,
+  nth: number,
+  board: AssignorState,
+  wanted: Uint8Array,
+  classIndex: number,
+): Hand {
   const hand: Hand = { member, held: [], changed: false };
   const topics = [...member.before];
   let max = 0;
@@ -65,7 +71,7 @@ function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: U
 }
 
 /** Unassigns a class's surplus partitions of each topic, starting with the most loaded members. */
-function giveBack(hands: readonly Hand[], surplus: Int32Array, board: Board): void {
+function giveBack(hands: readonly Hand[], surplus: Int32Array, board: AssignorState): void {
   let left = surplus.reduce((sum, count) => sum + count, 0);
   if (left === 0) return;
   const largest = [...hands].sort((a, b) => b.held.length - a.held.length);
@@ -84,7 +90,7 @@ function giveBack(hands: readonly Hand[], surplus: Int32Array, board: Board): vo
 }
 
 /** Partitions that are assigned to a class, but to none of its members yet. */
-function freeByClass(hands: readonly (readonly Hand[])[], board: Board): readonly number[][] {
+function freeByClass(hands: readonly (readonly Hand[])[], board: AssignorState): readonly number[][] {
   const held = new Uint8Array(board.classOf.length);
   for (const some of hands) for (const hand of some) for (const number of hand.held) held[number] = 1;
   const free = hands.map((): number[] => []);
@@ -124,7 +130,7 @@ function divide(hands: readonly Hand[], free: number[]): void {
   }
 }
 
-function targetOf({ held }: Hand, { topicIds, topicOf, first }: Board): Partitions {
+function targetOf({ held }: Hand, { topicIds, topicOf, first }: AssignorState): Partitions {
   held.sort((a, b) => a - b);
   const target = new Map<Uuid, number[]>();
   let topic = UNASSIGNED;
