@@ -1,7 +1,8 @@
 /**
- * Golden vectors: bytes written by Apache Kafka 4.3.1. They are stored compressed under test/fixtures/golden, with a
+ * Golden vectors: bytes written by Apache Kafka. They are stored compressed under test/fixtures/golden, with a
  * `.gz` suffix. KONTIKI_GOLDEN selects another directory with the same layout (plain or compressed). Its vectors may
  * have other values, so tests must read expected values from the vectors instead of hard-coding them.
+ * `npm run kafka:record` records them, and test/harness/kafka-release describes each format.
  *
  *   goldenLines("requests/00-produce.ndjson")   one object per line
  *   goldenJson("hashes.json")                   one object

@@ -1,5 +1,5 @@
 /**
- * Replays the unusual and malformed requests that were recorded against Kafka 4.3.1 (golden file `hostile.ndjson`).
+ * Replays the unusual and malformed requests that were recorded against Apache Kafka (golden file `hostile.ndjson`).
  * Kontiki must close the same connections and send the same number of responses, with the same error codes and
  * positions. DEVIATIONS lists the intentional differences.
  */
@@ -12,8 +12,7 @@ import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from "../../../src/protocol/wire/messages/10-find-coordinator.js";
-import { goldenLines } from "../../golden.js";
-import { anyMessage } from "../../protocol/wire/vectors.js";
+import { anyMessage, hostileRequests } from "../../protocol/wire/vectors.js";
 import { createTopics, portOf, withClient } from "./client.js";
 import { send, type Outcome } from "./hostile.js";
 
@@ -39,10 +38,6 @@ const ALL_TOPICS: Deviation = {
 
 /** Keyed by case name. A listed case that matches Kafka again fails the test, so this table cannot become stale. */
 const DEVIATIONS: { readonly [name: string]: Deviation } = {
-  "header-tag-count-huge": {
-    we: "closes",
-    because: "counts are bounded by the bytes that are there; Kafka takes -1 for no tags by accident",
-  },
   "array-count-minus-1": ALL_TOPICS,
   "array-count-minus-2": ALL_TOPICS,
   "array-count-minus-2-v9": ALL_TOPICS,
@@ -105,7 +100,7 @@ test(
   { timeout: 120_000 },
   async () => {
     const wrong: string[] = [];
-    for (const line of goldenLines<Line>("hostile.ndjson")) {
+    for (const line of hostileRequests<Line>()) {
       if (line.listener === "controller") continue; // Kontiki's controller port does not use the Kafka protocol
       const bytes = Buffer.from(line.hex, "hex");
       const deviation = DEVIATIONS[line.name];

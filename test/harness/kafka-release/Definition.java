@@ -4,6 +4,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.*;
+import java.util.stream.IntStream;
 import java.util.zip.*;
 import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.protocol.types.RawTaggedField;
@@ -48,15 +49,11 @@ record Definition(String module, ObjectNode spec) {
   }
 
   List<Integer> versions() {
-    return java.util.stream.IntStream.range(0, 256).filter(v -> includes(spec.get("validVersions"), v)).boxed().toList();
+    return IntStream.range(0, 256).filter(v -> includes(spec.get("validVersions"), v)).boxed().toList();
   }
 
   boolean isFlexible(int version) {
     return includes(spec.path("flexibleVersions"), version);
-  }
-
-  boolean isUnstable(int version) {
-    return spec.path("latestVersionUnstable").asBoolean() && !versions().contains(version + 1);
   }
 
   private Class<?> generated(String suffix) throws ClassNotFoundException {
@@ -81,6 +78,10 @@ record Definition(String module, ObjectNode spec) {
     ApiMessage message = create();
     message.read(new ByteBufferAccessor(bytes), (short) version);
     return message;
+  }
+
+  JsonNode read(ByteBuffer bytes, int version) throws Exception {
+    return toJson(decode(bytes, version), version);
   }
 
   static byte[] encode(Message message, int version) {

@@ -12,6 +12,7 @@ import org.apache.kafka.common.record.internal.*;
  *
  * <ul>
  *   <li>full: every field differs from its default, and arrays have two elements
+ *   <li>all-tags: full, with the tagged fields that were declared after full was recorded
  *   <li>nulls: nullable fields are null, and other arrays are empty
  *   <li>nested-nulls: arrays have one element, whose nullable fields are null
  *   <li>edge: extreme numbers, multi-byte text, and lengths at which a varint grows
@@ -40,9 +41,9 @@ record Inputs(Definition definition, int version, String kind) {
     for (String key : declared.keySet()) {
       JsonNode field = declared.get(key);
       JsonNode old = previous == null ? null : previous.get(key);
-      // A tagged field with its default value is absent from the JSON. Only "full" must set newly declared ones.
+      // A tagged field with its default value is absent from the JSON. Setting it would change a recorded vector.
       boolean isTagged = Definition.includes(field.path("taggedVersions"), version);
-      if (previous != null && old == null && isTagged && !kind.equals("full")) continue;
+      if (previous != null && old == null && isTagged && !kind.equals("all-tags")) continue;
       if (old == null && !isTagged) old = renamed.poll();
       struct.set(key, value(field, field.get("type").asText(), old, path + "." + key));
     }

@@ -51,8 +51,9 @@ final class Messages {
           .findFirst()
           .orElse(null);
       if (old == null && version != api.latestVersion(false)) continue;
-      int headerVersion =
-          type.equals("request") ? api.requestHeaderVersion((short) version) : api.responseHeaderVersion((short) version);
+      int headerVersion = type.equals("request")
+          ? api.requestHeaderVersion((short) version)
+          : api.responseHeaderVersion((short) version);
       JsonNode headerInput = old != null ? old.get("header") : Fixtures.object(
           "requestApiKey", api.id, "requestApiVersion", version, "correlationId", 1000 + api.id, "clientId", "client");
       ObjectNode header = definition("", type, "Header").record(Fixtures.object(), headerInput, headerVersion, "");

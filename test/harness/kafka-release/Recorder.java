@@ -19,6 +19,14 @@ public final class Recorder {
         Declarations.record();
         Messages.record();
       }
+      case "internal" -> InternalRecords.record();
+      case "records" -> {
+        RecordFormats.record();
+        Hashes.record();
+      }
+      case "disk" -> LogDirectories.record();
+      case "settings" -> Settings.record();
+      case "broker" -> Exchanges.record();
       default -> throw new IllegalArgumentException("unknown part " + part);
     }
   }

@@ -10,13 +10,16 @@ final class Vectors {
   static List<ObjectNode> record(
       Definition definition, int version, List<ObjectNode> previous, ObjectNode head, String prefixHex)
       throws Exception {
-    List<ObjectNode> cases = previous.stream()
+    List<ObjectNode> cases = new ArrayList<>(previous.stream()
         .filter(line -> line.get("name").asText().equals(definition.name()) && line.get("version").asInt() == version)
-        .toList();
+        .toList());
     boolean isNew = cases.isEmpty();
+    if (isNew) cases = newCases(definition, version);
+    else if (find(cases, "all-tags").isEmpty())
+      find(cases, "full").map(full -> full.deepCopy().put("case", "all-tags")).ifPresent(cases::add);
     List<ObjectNode> lines = new ArrayList<>();
     Set<JsonNode> seen = new HashSet<>();
-    for (ObjectNode old : isNew ? newCases(definition, version) : cases) {
+    for (ObjectNode old : cases) {
       ObjectNode line = head.deepCopy().put("name", definition.name()).put("version", version);
       line.put("flexible", definition.isFlexible(version)).setAll(Fixtures.inputs(old, "case", "unknownTags"));
       String kind = old.get("case").asText();
@@ -27,9 +30,13 @@ final class Vectors {
       } catch (Exception e) {
         throw new IllegalStateException("Kafka rejects the input of " + line + ": correct or delete that line", e);
       }
-      if (seen.add(line.get("hex")) || !isNew) lines.add(line);
+      if (seen.add(line.get("hex")) || !isNew && !kind.equals("all-tags")) lines.add(line);
     }
     return lines;
+  }
+
+  private static Optional<ObjectNode> find(List<ObjectNode> cases, String kind) {
+    return cases.stream().filter(line -> line.get("case").asText().equals(kind)).findFirst();
   }
 
   private static List<ObjectNode> newCases(Definition definition, int version) {

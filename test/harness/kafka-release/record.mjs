@@ -1,4 +1,4 @@
-/** Records the fixtures with one Kafka version. The current fixtures supply the inputs, and Kafka's code the outputs. */
+/** Records the fixtures with one Kafka version: they supply the inputs, and Kafka's code the outputs. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -51,7 +51,9 @@ await main(USAGE, OPTIONS, (version, { check, only: parts = Object.keys(PARTS), 
     else rmSync(join(root, `${file}.gz`));
   }
   const summary = Object.entries(counts).map(([kind, count]) => `${count} ${kind}`);
-  console.log(`Kafka ${version}: ${check ? "checked" : "recorded"} ${files.length} files; facts: ${summary.join(", ")}`);
+  console.log(
+    `Kafka ${version}: ${check ? "checked" : "recorded"} ${files.length} files; facts: ${summary.join(", ")}`,
+  );
   if (check && Object.values(counts).some((count) => count > 0)) process.exitCode = 1;
 });
 

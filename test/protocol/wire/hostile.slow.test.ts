@@ -12,7 +12,7 @@ import { MetadataRequest } from "../../../src/protocol/wire/messages/03-metadata
 import { ELEMENTS_MAX, Reader } from "../../../src/protocol/wire/reader.js";
 import { ProtocolError } from "../../../src/protocol/wire/message.js";
 import { goldenLines, goldenList } from "../../golden.js";
-import { anyMessage, type AnyMessage } from "./vectors.js";
+import { anyMessage, hostileRequests, type AnyMessage } from "./vectors.js";
 
 interface Vector {
   readonly version: number;
@@ -184,14 +184,10 @@ describe("requests that were sent to a real broker", () => {
     }
   }
 
-  /** Intentional differences from Kafka. */
-  const OTHERWISE: ReadonlyMap<string, string> = new Map([
-    ["header-tag-count-huge", "a count of 2^32 - 1 cannot be true; Kafka takes it for none"],
-  ]);
   /** Kafka's handlers close the connection after parsing these requests. */
   const byHandler = new Set(["software-name-empty", "software-name-bad", "software-version-bad"]);
 
-  const sent = goldenLines<Sent>("hostile.ndjson").filter((one) => one.listener !== "controller");
+  const sent = hostileRequests<Sent>().filter((one) => one.listener !== "controller");
   const ours = sent.filter((one) => {
     const frame = Buffer.from(one.hex, "hex");
     const api = frame.length >= 6 ? frame.readInt16BE(4) : -1;
@@ -204,10 +200,8 @@ describe("requests that were sent to a real broker", () => {
     for (const one of cases) {
       if (byHandler.has(one.name)) continue;
       const parsed = fate(Buffer.from(one.hex, "hex"));
-      if (OTHERWISE.has(one.name)) expect(parsed, one.name).toBe("refused");
-      else if (one.thenHalfClose === true)
-        continue; // the client itself closes the connection
-      else if (one.kafka.closes) expect(parsed, one.name).toBe("refused");
+      if (one.thenHalfClose === true) continue; // the client itself closes the connection
+      if (one.kafka.closes) expect(parsed, one.name).toBe("refused");
       else expect(parsed, one.name).toBe(one.kafka.answers > 0 ? "parsed" : "waits");
     }
   });

@@ -1,4 +1,4 @@
-/** Structures that are embedded in other byte fields, byte for byte as Apache Kafka 4.3.1 writes them. */
+/** Structures that are embedded in other byte fields, byte for byte as Apache Kafka writes them. */
 import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
 import {
@@ -176,7 +176,7 @@ describe.each([
   "producer-snapshot",
 ])("%s", (file) => {
   const vectors = goldenLines<Vector>(`internal/${file}.ndjson`);
-  const ours = vectors.filter((one) => codecOf(one.name, one.version) !== null);
+  const ours = vectors.filter((one) => codecOf(one.name, one.version)?.message.speaks(one.version) === true);
 
   test.each([...new Set(ours.map((one) => one.name))])("%s", (name) => {
     for (const one of ours.filter((vector) => vector.name === name)) {

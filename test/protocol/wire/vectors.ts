@@ -6,6 +6,8 @@ import { expect } from "vitest";
 import type { AnyField, Fields } from "../../../src/protocol/wire/field-declaration-dsl.js";
 import type { Message } from "../../../src/protocol/wire/message.js";
 import { uuid } from "../../../src/platform/base/branded-id-types.js";
+import { APIS } from "../../../src/protocol/wire/supported-apis.js";
+import { goldenJson, goldenLines } from "../../golden.js";
 
 export type Json = { readonly [name: string]: unknown };
 export type AnyMessage = Message<unknown, unknown>;
@@ -68,4 +70,18 @@ export function plain(value: unknown): unknown {
 
 export function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
+}
+
+/** The lines of hostile.ndjson, except requests in a version that Kafka has added and Kontiki does not support. */
+export function hostileRequests<Line extends { readonly hex: string }>(): readonly Line[] {
+  const { apis } = goldenJson<{ readonly apis: readonly { readonly api: number; readonly max?: number }[] }>(
+    "headers.json",
+  );
+  return goldenLines<Line>("hostile.ndjson").filter((line) => {
+    const frame = Buffer.from(line.hex, "hex");
+    if (frame.length < 8) return true;
+    const [key, version] = [frame.readInt16BE(4), frame.readInt16BE(6)];
+    const ours = APIS.find((api) => api.request.key === key)?.request.versions[1] ?? Infinity;
+    return version <= ours || version > (apis.find((one) => one.api === key)?.max ?? -1);
+  });
 }
