@@ -2,7 +2,7 @@
 import { KAFKA_SETTINGS, type KafkaRow } from "./kafka-broker-setting-definitions.js";
 import { KONTIKI_SETTINGS, type OwnRow } from "./kontiki-settings.js";
 import { ZOOKEEPER_SETTINGS, type ZooKeeperRow } from "./zookeeper-settings.js";
-import type { Coordinator, BrokerSetting } from "./setting-layers.js";
+import type { Coordinator, BrokerSetting, Synonym } from "./setting-layers.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
 
 type BrokerRow = KafkaRow | OwnRow | ZooKeeperRow;
@@ -61,4 +61,13 @@ export function brokerSetting(name: string): BrokerSetting | null {
   const ofAll = BY_NAME.get(OF_LISTENER.exec(name)?.[1] ?? name);
   if (ofAll === undefined) return null;
   return ofAll.name === name ? ofAll : { ...ofAll, name, default: null };
+}
+
+/** The default of a topic or group setting: that of its first broker synonym that has one. */
+export function inheritedDefault(synonyms: readonly Synonym[]): string | null {
+  for (const { name, unitMs } of synonyms) {
+    const value = brokerSetting(name)?.default ?? null;
+    if (value !== null) return unitMs === undefined ? value : String(Number(value) * unitMs);
+  }
+  return null;
 }

@@ -13,7 +13,7 @@ import {
 import { normalised, readValue } from "./parse-setting-value.js";
 import { topicNameFault } from "./topic-name.js";
 import type { NumberName } from "./setting-types.js";
-import type { BrokerNumberName } from "./broker-settings.js";
+import { inheritedDefault, type BrokerNumberName } from "./broker-settings.js";
 
 export interface GroupSetting extends LayeredSetting {
   readonly type: "int" | "boolean" | "string";
@@ -45,28 +45,35 @@ const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 
 // prettier-ignore
 const TABLE = [
-  { ...bounded("consumer", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
-  { ...bounded("consumer", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
-  { ...bounded("consumer", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
+  { ...bounded("consumer", "assignment.interval.ms"), type: "int", min: 0 },
+  { ...bounded("consumer", "heartbeat.interval.ms"), type: "int", min: 1 },
+  { ...bounded("consumer", "session.timeout.ms"), type: "int", min: 1 },
   { name: "errors.deadletterqueue.copy.record.enable", type: "boolean", default: "false" },
   { name: DEAD_LETTER_TOPIC, type: "string", default: "" },
-  { ...bounded("share", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
+  { ...bounded("share", "assignment.interval.ms"), type: "int", min: 0 },
   { name: "share.auto.offset.reset", type: "string", default: "latest", pattern: OFFSET_RESET },
-  { ...bounded("share", "delivery.count.limit"), type: "int", default: "5", min: 2 },
-  { ...bounded("share", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
+  { ...bounded("share", "delivery.count.limit"), type: "int", min: 2 },
+  { ...bounded("share", "heartbeat.interval.ms"), type: "int", min: 1 },
   { name: "share.isolation.level", type: "string", default: "read_uncommitted", oneOf: ["read_committed", "read_uncommitted"] },
-  { ...bounded("share", "partition.max.record.locks"), type: "int", default: "2000", min: 100 },
-  { ...bounded("share", "record.lock.duration.ms"), type: "int", default: "30000", min: 1000 },
+  { ...bounded("share", "partition.max.record.locks"), type: "int", min: 100 },
+  { ...bounded("share", "record.lock.duration.ms"), type: "int", min: 1000 },
   { name: "share.renew.acknowledge.enable", type: "boolean", default: "true" },
-  { ...bounded("share", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
-  { ...bounded("streams", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
-  { ...bounded("streams", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
-  { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", default: "3000", min: 0 },
-  { ...ofBroker("streams", "num.standby.replicas"), maxSetting: "group.streams.max.standby.replicas", type: "int", default: "0", min: 0 },
-  { ...bounded("streams", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
-] as const satisfies readonly GroupSetting[];
+  { ...bounded("share", "session.timeout.ms"), type: "int", min: 1 },
+  { ...bounded("streams", "assignment.interval.ms"), type: "int", min: 0 },
+  { ...bounded("streams", "heartbeat.interval.ms"), type: "int", min: 1 },
+  { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", min: 0 },
+  { ...ofBroker("streams", "num.standby.replicas"), maxSetting: "group.streams.max.standby.replicas", type: "int", min: 0 },
+  { ...bounded("streams", "session.timeout.ms"), type: "int", min: 1 },
+] as const satisfies readonly Declaration[];
 
-export const GROUP_SETTINGS: readonly GroupSetting[] = TABLE;
+/** A setting that names a broker setting has its default. */
+type Declaration = Omit<GroupSetting, "default"> &
+  ({ readonly broker?: never; readonly default: string } | { readonly default?: never });
+
+export const GROUP_SETTINGS: readonly GroupSetting[] = TABLE.map((row: Declaration) => ({
+  ...row,
+  default: row.default ?? inheritedDefault(row.broker === undefined ? [] : [{ name: row.broker }]),
+}));
 type GroupRow = (typeof TABLE)[number];
 export type GroupSettingName = GroupRow["name"];
 export type GroupNumberName = NumberName<GroupRow>;

@@ -11,7 +11,7 @@ import {
 import { listOf, normalised } from "./parse-setting-value.js";
 import { internalTopicSettings } from "./topic-name.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
-import type { BrokerSettingName } from "./broker-settings.js";
+import { inheritedDefault, type BrokerSettingName } from "./broker-settings.js";
 
 export interface TopicSetting extends LayeredSetting {
   readonly type: "int" | "long" | "double" | "boolean" | "string" | "list";
@@ -23,60 +23,67 @@ export interface TopicSetting extends LayeredSetting {
   readonly internal?: boolean;
 }
 
+/** A setting with synonyms has their default, so only one without any declares its own. */
+type Declaration = Omit<TopicSetting, "default"> &
+  ({ readonly synonyms: readonly []; readonly default: string | null } | { readonly default?: never });
+
 /** The only supported subject name strategy: a topic's subjects are TOPIC-key and TOPIC-value. */
 const TOPIC_NAME_STRATEGY = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
 
 // prettier-ignore
 const TABLE = [
-  { name: "cleanup.policy", type: "list", default: "delete", oneOf: ["compact", "delete"], synonyms: [{ name: "log.cleanup.policy" }] },
-  { name: "compression.gzip.level", type: "int", default: "-1", use: "none", min: 1, max: 9, orIn: [-1], synonyms: [{ name: "compression.gzip.level" }] },
-  { name: "compression.lz4.level", type: "int", default: "9", use: "none", min: 1, max: 17, synonyms: [{ name: "compression.lz4.level" }] },
-  { name: "compression.type", type: "string", default: "producer", oneOf: ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], synonyms: [{ name: "compression.type" }] },
-  { name: "compression.zstd.level", type: "int", default: "3", use: "none", min: -131072, max: 22, synonyms: [{ name: "compression.zstd.level" }] },
+  { name: "cleanup.policy", type: "list", oneOf: ["compact", "delete"], synonyms: [{ name: "log.cleanup.policy" }] },
+  { name: "compression.gzip.level", type: "int", use: "none", min: 1, max: 9, orIn: [-1], synonyms: [{ name: "compression.gzip.level" }] },
+  { name: "compression.lz4.level", type: "int", use: "none", min: 1, max: 17, synonyms: [{ name: "compression.lz4.level" }] },
+  { name: "compression.type", type: "string", oneOf: ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], synonyms: [{ name: "compression.type" }] },
+  { name: "compression.zstd.level", type: "int", use: "none", min: -131072, max: 22, synonyms: [{ name: "compression.zstd.level" }] },
   { name: "confluent.key.schema.validation", type: "boolean", default: "false", synonyms: [] },
   { name: "confluent.key.subject.name.strategy", type: "string", default: TOPIC_NAME_STRATEGY, oneOf: [TOPIC_NAME_STRATEGY], synonyms: [] },
   { name: "confluent.value.schema.validation", type: "boolean", default: "false", synonyms: [] },
   { name: "confluent.value.subject.name.strategy", type: "string", default: TOPIC_NAME_STRATEGY, oneOf: [TOPIC_NAME_STRATEGY], synonyms: [] },
-  { name: "delete.retention.ms", type: "long", default: "86400000", min: 0, synonyms: [{ name: "log.cleaner.delete.retention.ms" }] },
+  { name: "delete.retention.ms", type: "long", min: 0, synonyms: [{ name: "log.cleaner.delete.retention.ms" }] },
   { name: "errors.deadletterqueue.group.enable", type: "boolean", default: "false", synonyms: [] },
-  { name: "file.delete.delay.ms", type: "long", default: "60000", min: 0, synonyms: [{ name: "log.segment.delete.delay.ms" }] },
-  { name: "flush.messages", type: "long", default: "9223372036854775807", min: 1, synonyms: [{ name: "log.flush.interval.messages" }] },
-  { name: "flush.ms", type: "long", default: "9223372036854775807", min: 0, synonyms: [{ name: "log.flush.interval.ms" }, { name: "log.flush.scheduler.interval.ms" }] },
+  { name: "file.delete.delay.ms", type: "long", min: 0, synonyms: [{ name: "log.segment.delete.delay.ms" }] },
+  { name: "flush.messages", type: "long", min: 1, synonyms: [{ name: "log.flush.interval.messages" }] },
+  { name: "flush.ms", type: "long", min: 0, synonyms: [{ name: "log.flush.interval.ms" }, { name: "log.flush.scheduler.interval.ms" }] },
   { name: "follower.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
-  { name: "index.interval.bytes", type: "int", default: "4096", min: 0, synonyms: [{ name: "log.index.interval.bytes" }] },
+  { name: "index.interval.bytes", type: "int", min: 0, synonyms: [{ name: "log.index.interval.bytes" }] },
   { name: "internal.segment.bytes", type: "int", default: null, synonyms: [], internal: true },
   // If true, a record is acknowledged once every in-sync replica has flushed it. If false, acknowledgements do not wait
   // for a flush, as in Kafka. See docs/concepts/guarantees.md.
-  { name: "kontiki.acks.durable", type: "boolean", default: "true", synonyms: [{ name: "kontiki.acks.durable" }] },
-  { name: "kontiki.retention.under.pressure", type: "string", default: "keep", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
+  { name: "kontiki.acks.durable", type: "boolean", synonyms: [{ name: "kontiki.acks.durable" }] },
+  { name: "kontiki.retention.under.pressure", type: "string", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
-  { name: "local.retention.bytes", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
-  { name: "local.retention.ms", type: "long", default: "-2", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },
-  { name: "max.compaction.lag.ms", type: "long", default: "9223372036854775807", min: 1, synonyms: [{ name: "log.cleaner.max.compaction.lag.ms" }] },
-  { name: "max.decompressed.message.bytes", type: "int", default: "2147483639", min: 1, max: 2147483639, synonyms: [{ name: "max.decompressed.message.bytes" }] },
-  { name: "max.message.bytes", type: "int", default: "1048588", min: 0, synonyms: [{ name: "message.max.bytes" }] },
-  { name: "message.timestamp.after.max.ms", type: "long", default: "3600000", min: 0, synonyms: [{ name: "log.message.timestamp.after.max.ms" }] },
-  { name: "message.timestamp.before.max.ms", type: "long", default: "9223372036854775807", min: 0, synonyms: [{ name: "log.message.timestamp.before.max.ms" }] },
-  { name: "message.timestamp.type", type: "string", default: "CreateTime", oneOf: ["CreateTime", "LogAppendTime"], synonyms: [{ name: "log.message.timestamp.type" }] },
-  { name: "min.cleanable.dirty.ratio", type: "double", default: "0.5", min: 0, max: 1, synonyms: [{ name: "log.cleaner.min.cleanable.ratio" }] },
-  { name: "min.compaction.lag.ms", type: "long", default: "0", min: 0, synonyms: [{ name: "log.cleaner.min.compaction.lag.ms" }] },
-  { name: "min.insync.replicas", type: "int", default: "1", min: 1, synonyms: [{ name: "min.insync.replicas" }] },
-  { name: "preallocate", type: "boolean", default: "false", use: "none", synonyms: [{ name: "log.preallocate" }] },
-  { name: "remote.copy.lag.bytes", type: "long", default: "-1", min: -1, synonyms: [{ name: "log.remote.copy.lag.bytes" }] },
-  { name: "remote.copy.lag.ms", type: "long", default: "0", min: -1, synonyms: [{ name: "log.remote.copy.lag.ms" }] },
+  { name: "local.retention.bytes", type: "long", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
+  { name: "local.retention.ms", type: "long", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },
+  { name: "max.compaction.lag.ms", type: "long", min: 1, synonyms: [{ name: "log.cleaner.max.compaction.lag.ms" }] },
+  { name: "max.decompressed.message.bytes", type: "int", min: 1, max: 2147483639, synonyms: [{ name: "max.decompressed.message.bytes" }] },
+  { name: "max.message.bytes", type: "int", min: 0, synonyms: [{ name: "message.max.bytes" }] },
+  { name: "message.timestamp.after.max.ms", type: "long", min: 0, synonyms: [{ name: "log.message.timestamp.after.max.ms" }] },
+  { name: "message.timestamp.before.max.ms", type: "long", min: 0, synonyms: [{ name: "log.message.timestamp.before.max.ms" }] },
+  { name: "message.timestamp.type", type: "string", oneOf: ["CreateTime", "LogAppendTime"], synonyms: [{ name: "log.message.timestamp.type" }] },
+  { name: "min.cleanable.dirty.ratio", type: "double", min: 0, max: 1, synonyms: [{ name: "log.cleaner.min.cleanable.ratio" }] },
+  { name: "min.compaction.lag.ms", type: "long", min: 0, synonyms: [{ name: "log.cleaner.min.compaction.lag.ms" }] },
+  { name: "min.insync.replicas", type: "int", min: 1, synonyms: [{ name: "min.insync.replicas" }] },
+  { name: "preallocate", type: "boolean", use: "none", synonyms: [{ name: "log.preallocate" }] },
+  { name: "remote.copy.lag.bytes", type: "long", min: -1, synonyms: [{ name: "log.remote.copy.lag.bytes" }] },
+  { name: "remote.copy.lag.ms", type: "long", min: -1, synonyms: [{ name: "log.remote.copy.lag.ms" }] },
   { name: "remote.log.copy.disable", type: "boolean", default: "false", synonyms: [] },
   { name: "remote.log.delete.on.disable", type: "boolean", default: "false", synonyms: [] },
   { name: "remote.storage.enable", type: "boolean", default: "false", synonyms: [] },
-  { name: "retention.bytes", type: "long", default: "-1", synonyms: [{ name: "log.retention.bytes" }] },
-  { name: "retention.ms", type: "long", default: "604800000", min: -1, synonyms: [{ name: "log.retention.ms" }, { name: "log.retention.minutes", unitMs: 60000 }, { name: "log.retention.hours", unitMs: 3600000 }] },
-  { name: "segment.bytes", type: "int", default: "1073741824", min: 1048576, synonyms: [{ name: "log.segment.bytes" }] },
-  { name: "segment.index.bytes", type: "int", default: "10485760", min: 4, synonyms: [{ name: "log.index.size.max.bytes" }] },
-  { name: "segment.jitter.ms", type: "long", default: "0", use: "none", min: 0, synonyms: [{ name: "log.roll.jitter.ms" }, { name: "log.roll.jitter.hours", unitMs: 3600000 }] },
-  { name: "segment.ms", type: "long", default: "604800000", min: 1, synonyms: [{ name: "log.roll.ms" }, { name: "log.roll.hours", unitMs: 3600000 }] },
-  { name: "unclean.leader.election.enable", type: "boolean", default: "false", synonyms: [{ name: "unclean.leader.election.enable" }] },
-] as const satisfies readonly TopicSetting[];
+  { name: "retention.bytes", type: "long", synonyms: [{ name: "log.retention.bytes" }] },
+  { name: "retention.ms", type: "long", min: -1, synonyms: [{ name: "log.retention.ms" }, { name: "log.retention.minutes", unitMs: 60000 }, { name: "log.retention.hours", unitMs: 3600000 }] },
+  { name: "segment.bytes", type: "int", min: 1048576, synonyms: [{ name: "log.segment.bytes" }] },
+  { name: "segment.index.bytes", type: "int", min: 4, synonyms: [{ name: "log.index.size.max.bytes" }] },
+  { name: "segment.jitter.ms", type: "long", use: "none", min: 0, synonyms: [{ name: "log.roll.jitter.ms" }, { name: "log.roll.jitter.hours", unitMs: 3600000 }] },
+  { name: "segment.ms", type: "long", min: 1, synonyms: [{ name: "log.roll.ms" }, { name: "log.roll.hours", unitMs: 3600000 }] },
+  { name: "unclean.leader.election.enable", type: "boolean", synonyms: [{ name: "unclean.leader.election.enable" }] },
+] as const satisfies readonly Declaration[];
 
-export const TOPIC_SETTINGS: readonly TopicSetting[] = TABLE;
+export const TOPIC_SETTINGS: readonly TopicSetting[] = TABLE.map((row: Declaration) => ({
+  ...row,
+  default: row.default ?? inheritedDefault(row.synonyms),
+}));
 type TopicRow = (typeof TABLE)[number];
 export type TopicSettingName = TopicRow["name"];
 export type TopicNumberName = NumberName<TopicRow>;
@@ -162,12 +169,12 @@ export function effectiveTopicSettings(
   const own = image.config("topic", topic);
   const needed = internalTopicSettings(topic);
   const values = new Map<string, string>();
-  for (const setting of TABLE) {
+  for (const setting of TOPIC_SETTINGS) {
     const value =
       own.has(setting.name) || needed.has(setting.name)
-        ? topicSettingText(image, topic, setting.name, defaults)
+        ? topicSettingValues(image, topic, setting, defaults)[0]?.value
         : layeredValues(setting, setting.synonyms, layers)[0]?.value;
-    if (value !== null && value !== undefined) values.set(setting.name, value);
+    if (value !== undefined) values.set(setting.name, value);
   }
   if (values.get("remote.storage.enable") === "true") {
     // The controller rejects compaction of a tiered topic, but cannot see the default in a broker's configuration file.
