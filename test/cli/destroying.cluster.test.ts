@@ -142,7 +142,7 @@ describe("with records", () => {
     expect(await apply(text("3h"))).toMatchObject({ outcome: "applied" });
   });
 
-  test("the commands that apply names for replicas work", async () => {
+  test("the reassignment commands that kontiki apply suggests work", async () => {
     const text = (replicas: number) => `topics: {orders: {replicas: ${replicas}}}`;
     const started = summaryOf("f", await apply(text(2), { wait: false }));
     expect(await typed(commandIn(started), kafka)).toMatchObject({ code: 0 });

@@ -149,9 +149,9 @@ export function problemsText(path: string, problems: readonly Problem[]): string
   const sorted = [...groupBy(problems, ({ file }) => file).values()].flatMap((ofFile) =>
     [...ofFile].sort((a, b) => (a.line ?? 0) - (b.line ?? 0)),
   );
-  const firsts = new Set([...groupBy(sorted, ({ setting }) => setting).values()].map(([first]) => first));
+  const firstDeclarations = new Set([...groupBy(sorted, ({ setting }) => setting).values()].map(([first]) => first));
   const lines = sorted
-    .filter((one, i) => i < SHOWN_MAX || firsts.has(one))
+    .filter((one, i) => i < SHOWN_MAX || firstDeclarations.has(one))
     .map(({ file = path, line, message }) => `${file}${line === null ? "" : `:${line}`}: ${message}`);
   const more = sorted.length - lines.length;
   return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join("\n");

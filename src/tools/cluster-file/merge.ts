@@ -183,11 +183,11 @@ function mergeQuota(same: Some<WantedQuota>, agree: Agree): WantedQuota {
  * topic.
  */
 export function collisions(topics: readonly WantedTopic[], files: readonly string[]): readonly Problem[] {
-  const firsts = new Map<string, WantedTopic>();
+  const firstDeclarations = new Map<string, WantedTopic>();
   return topics.flatMap((topic) => {
     const { line, name } = topic;
-    const first = firsts.get(foldedTopicName(name)) ?? topic;
-    firsts.set(foldedTopicName(name), first);
+    const first = firstDeclarations.get(foldedTopicName(name)) ?? topic;
+    firstDeclarations.set(foldedTopicName(name), first);
     if (first.name === name) return [];
     const isSameFile = fileIndexOf(first.line) === fileIndexOf(line);
     const there = isSameFile ? `line ${lineInFile(first.line)}` : locationText(files, first.line);

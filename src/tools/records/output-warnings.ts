@@ -19,7 +19,7 @@ const recordLocation = (record: Printed) => `${partitionKey(record)} at offset $
 export class OutputWarnings {
   readonly #noted = new Set<string>();
   /** For each topic, the positions of the first key and value with a schema, and of the first without one. */
-  readonly #firsts = new Map<string, Record<RecordPart, { plain?: string; decoded?: string }>>();
+  readonly #firstRecords = new Map<string, Record<RecordPart, { plain?: string; decoded?: string }>>();
 
   constructor(
     private readonly form: OutputForm,
@@ -43,11 +43,11 @@ export class OutputWarnings {
   #checkSchemas(part: RecordPart, record: Printed): void {
     const kind = record.decoded?.[part].kind;
     if (record[part] === null || (kind !== "plain" && kind !== "decoded")) return;
-    const firsts = this.#firsts.get(record.topic) ?? { key: {}, value: {} };
-    if (firsts[part][kind] !== undefined) return;
-    firsts[part][kind] = recordLocation(record);
-    this.#firsts.set(record.topic, firsts);
-    const { plain, decoded } = firsts[part];
+    const firstRecords = this.#firstRecords.get(record.topic) ?? { key: {}, value: {} };
+    if (firstRecords[part][kind] !== undefined) return;
+    firstRecords[part][kind] = recordLocation(record);
+    this.#firstRecords.set(record.topic, firstRecords);
+    const { plain, decoded } = firstRecords[part];
     if (plain !== undefined && decoded !== undefined)
       this.note(
         `the ${part} of ${plain} has no schema, unlike that of ${decoded}, so consumers that expect a schema will fail: with --json, such ${part}s are missing from "decoded"`,

@@ -132,7 +132,7 @@ test("a client resumes its session with either certificate, until a reload remov
   expect(await both()).toEqual(["rejected", "new"]);
 });
 
-test("clients check the host name of each listed certificate", async () => {
+test("clients check the host name of a certificate even if it is in their trust store", async () => {
   const peer = selfSigned({ names: ["elsewhere"], addresses: [] });
   for (const accepts of [byClient, byHttpClient]) expect(await accepts(peer, storeOf(old, peer, renewed))).toBe(false);
 });

@@ -58,7 +58,7 @@ test("an old path has type declarations that forward to the new path", () => {
   expect(kept.filter((module) => module.from !== module.to && !leadsThere(module))).toEqual([]);
 });
 
-test("programs are at their old paths too", () => {
+test("scripts that run as child processes still exist at their released paths in dist", () => {
   expect(PROGRAMS.filter((name) => !existsSync(join(ROOT, `dist/${name}.js`)))).toEqual([]);
 });
 

@@ -2,7 +2,7 @@
  * The server side of a SASL mechanism, as a state machine that maps each client message to the next step. The driver
  * performs checks that are slow or need I/O, and passes the result back.
  *
- *   token ──▶ `take` ──▶ "check-…" ──▶ the driver ──▶ `judged` ──▶ "accept" | "refuse" | "challenge"
+ *   token ──▶ `take` ──▶ "check-…" ──▶ the driver ──▶ `onVerified` ──▶ "accept" | "refuse" | "challenge"
  */
 export interface Exchange {
   take(token: Uint8Array): Step;

@@ -1,5 +1,5 @@
 /**
- * The invariant for leaders that have been replaced without knowing it. It judges only batches that were appended after
+ * The invariant for leaders that have been replaced without knowing it. It checks only batches that were appended after
  * the change was committed, because a response may be sent long after it was decided.
  */
 import type { Excuse } from "../invariant-exemptions.js";

@@ -1,6 +1,6 @@
 /**
  * Classifies committed leader changes as planned or not, and knows which faults have hit a planned one. It relies on
- * the committed metadata, the processes and the messages on the wire, never on a node's own verdict.
+ * the committed metadata, the processes and the messages on the wire, never on a node's own conclusion.
  */
 import { isAlive } from "../../../controller/coordination/decide/context.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";

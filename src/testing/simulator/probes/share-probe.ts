@@ -37,7 +37,7 @@ export interface ShareRequest {
   /** Whether the request opens or closes a session, either of which ends the member's current session. */
   readonly endsSession: boolean;
   readonly acknowledged: readonly (TopicPartition & {
-    /** `type` is one of VERDICTS. */
+    /** `type` is one of ACKNOWLEDGE_TYPES. */
     readonly records: readonly { readonly offset: number; readonly type: number }[];
   })[];
 }

@@ -26,7 +26,7 @@ export async function tieredAmong(side: ClusterClient, topics: readonly string[]
   return new Set(topics.filter((topic) => configs?.get(topic)?.get(TIERING) === "true"));
 }
 
-/** @param found the verdict on the partition as one that only restores have written to */
+/** @param found the result of comparing the partition, assuming that only restores have written to it */
 export async function compareTiered(store: Store, target: TargetLog, cut: Cut, found: Continuation) {
   const { tail } = found;
   const { log } = cut;

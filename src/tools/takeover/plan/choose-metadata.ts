@@ -10,7 +10,7 @@ type Holder = NodeInventory & { readonly cluster: KafkaCluster };
  * A KRaft log's committed offset is not stored. Among a majority of voters, the most up-to-date copy has all committed
  * records, and Kafka's next leader would commit the rest of it. Until a voter has reported, any node's copy is used.
  */
-export function countingCopy(inventories: readonly NodeInventory[]): KafkaCluster | null {
+export function authoritativeMetadata(inventories: readonly NodeInventory[]): KafkaCluster | null {
   const holders = inventories.filter(hasCopy);
   const voters = holders.filter(({ wasVoter, cluster }) => wasVoter && cluster.origin === "kraft");
   const [best] = (voters.length > 0 ? voters : holders).sort((a, b) => compareRanks(b.cluster, a.cluster));

@@ -14,7 +14,7 @@ import { checkAttendance, checkNode } from "./check-nodes.js";
 import { FindingsBuilder } from "./findings-builder.js";
 import { firstRetention } from "./predict-retention.js";
 import { type FoundLog, logsOf, matchLogs } from "./match-logs.js";
-import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./choose-metadata.js";
+import { ascending, brokersWithReplicas, checkCopy, authoritativeMetadata } from "./choose-metadata.js";
 import { warnBeforeRestart, withMissingMarkers } from "./missing-transaction-markers.js";
 import { PlannedSettings } from "./planned-settings.js";
 import { planTopic } from "./plan-topic.js";
@@ -46,7 +46,7 @@ const PRODUCER_ID_MAX = PRODUCER_ID_LEAP / 2n;
 export function decidePlan(given: readonly NodeInventory[], options: PlanOptions): PlanDecision {
   const { without, nowMs, isDryRun = false } = options;
   const inventories = [...given].sort((a, b) => a.nodeId - b.nodeId);
-  const cluster = countingCopy(inventories);
+  const cluster = authoritativeMetadata(inventories);
   const findings = findingsOf(inventories, cluster);
   if (cluster === null) {
     if (findings.build().refusals.length === 0)

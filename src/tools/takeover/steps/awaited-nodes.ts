@@ -1,6 +1,6 @@
 /** Decides which nodes the coordinator waits for, and adds checks beyond those of `decidePlan`. */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import { brokersWithReplicas, countingCopy } from "../plan/choose-metadata.js";
+import { brokersWithReplicas, authoritativeMetadata } from "../plan/choose-metadata.js";
 import { missingNodes } from "../plan/missing-nodes.js";
 import type { NodeInventory, Rejection, Voter } from "../types.js";
 import type { Agreement } from "./agreed-plan.js";
@@ -33,7 +33,7 @@ function isBrokerAndVoter({ roles }: NodeInventory): boolean {
 
 /** A volume that is not mounted looks like a lost one, and only the operator can tell them apart. */
 export function emptyBrokers(inventories: readonly NodeInventory[]): readonly Rejection[] {
-  const cluster = countingCopy(inventories);
+  const cluster = authoritativeMetadata(inventories);
   const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
   return inventories
     .filter(

@@ -110,8 +110,8 @@ async function startAgain(
 
 /** Returns the time by which every partition had acknowledged a record after `afterMs`, or null if one has not yet. */
 function firstOfAll(streams: readonly (readonly Acknowledged[])[], afterMs: number): number | null {
-  const firsts = streams.map((one) => one.find(({ atMs }) => atMs > afterMs)?.atMs ?? Infinity);
-  const last = Math.max(...firsts);
+  const firstAcksMs = streams.map((one) => one.find(({ atMs }) => atMs > afterMs)?.atMs ?? Infinity);
+  const last = Math.max(...firstAcksMs);
   return last === Infinity ? null : last;
 }
 
