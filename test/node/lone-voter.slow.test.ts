@@ -87,7 +87,7 @@ test("voters that have moved during a DNS outage are not considered down", async
     logger: { warn: () => undefined } as never,
     network: {
       // Nothing listens at the voters' old addresses.
-      connect: ({ anew = false }) => Promise.reject(new NetworkFault(anew ? "unresolved" : "refused", "")),
+      connect: ({ forceNew = false }) => Promise.reject(new NetworkFault(forceNew ? "unresolved" : "refused", "")),
     } as never,
   });
   const missing = [1, 2].map((id) => ({ id, address: { host: `n${id}`, port: 9093 }, end: null }));
