@@ -61,6 +61,7 @@ export interface Accepted {
 
 export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Rejection {
   if (request.epoch < 0) return leave(group, request, turn);
+  const isShutdownOver = request.epoch === 0 && group.shutdownBy !== null && haveAllLeft(group);
   const found = request.epoch === 0 ? enter(group, request, turn) : find(group, request);
   if (!found.ok) return found;
   const running = runningOf(group, request.topology, turn);
@@ -68,10 +69,9 @@ export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn)
   const wrong = checkOwned(found.member, request.owned, running);
   if (wrong !== null) return wrong;
 
-  if (group.members.size === 0) {
-    group.shutdownBy = null;
-    if (group.delayedUntilMs <= turn.nowMs) group.delayedUntilMs = turn.nowMs + turn.rules.initialRebalanceDelayMs;
-  }
+  if (isShutdownOver) group.shutdownBy = null;
+  if (group.members.size === 0 && group.delayedUntilMs <= turn.nowMs)
+    group.delayedUntilMs = turn.nowMs + turn.rules.initialRebalanceDelayMs;
   const before = found.member;
   const { id } = before;
   if (request.shutdown) group.shutdownBy ??= id;
@@ -113,6 +113,15 @@ export function removeMember(group: StreamsGroup, id: string, turn: Turn): void 
 
 export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat): boolean {
   return connection < (group.sessions.get(memberId)?.connection ?? -1);
+}
+
+/**
+ * Static members stay in the group after they have stopped. If a shutdown request waited for their sessions to expire,
+ * it would stop every restarted instance, whose heartbeat renews the session.
+ */
+function haveAllLeft({ members }: StreamsGroup): boolean {
+  for (const { current } of members.values()) if (current.epoch !== AWAY) return false;
+  return true;
 }
 
 function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Rejection {

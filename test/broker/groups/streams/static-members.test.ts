@@ -1,5 +1,6 @@
 /** Static members of streams groups (KIP-345), as in Apache Kafka 4.4. */
 import { expect, test } from "vitest";
+import { STATUS_CODES } from "../../../../src/broker/groups/streams/heartbeat-status-codes.js";
 import { settle, StreamsSim, Thread } from "./sim.js";
 
 const AWAY = { memberEpoch: -2, instanceId: "a", topology: null };
@@ -90,4 +91,17 @@ test("a full group admits the replacement of a static member", async () => {
 test("only a static member can leave temporarily", async () => {
   const { b } = await started();
   expect(await b.beat({ memberEpoch: -2 })).toBe("INVALID_REQUEST");
+});
+
+test("a shutdown request ends when all members have left, even if static members keep their tasks", async () => {
+  const { sim, a, b, successor } = await started();
+  const statuses = ({ last }: Thread) => last?.status?.map(({ statusCode }) => statusCode);
+  await a.beat({ ...AWAY, shutdownApplication: true });
+  await successor.beat();
+  expect(statuses(successor)).toContain(STATUS_CODES.SHUTDOWN_APPLICATION); // b is still running
+  await successor.beat(AWAY);
+  await b.beat({ memberEpoch: -1, topology: null });
+  const restarted = new Thread(sim, "a2", { instanceId: "a" });
+  expect(await restarted.beat()).toBe("NONE");
+  expect(statuses(restarted)).not.toContain(STATUS_CODES.SHUTDOWN_APPLICATION);
 });
