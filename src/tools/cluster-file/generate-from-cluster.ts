@@ -1,7 +1,7 @@
 /** Generates a cluster file from the current cluster state. Applying it to the same cluster changes nothing. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { topicNameFault } from "../../controller/metadata/topic-name.js";
-import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
+import { ANY, type Acl, isSubnet } from "../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import { aclKey, canMatchHost, isDoubtfulUser, TYPED_PRINCIPAL } from "./parse-acl-entries.js";
 import {
@@ -99,7 +99,7 @@ function quotaEntry({ entity, values: rates }: ClusterState["quotas"][number]) {
 
 /** Whether a cluster file can express the ACL. The remaining ACLs have no effect or concern delegation tokens. */
 function isWritable({ type, name, pattern, operation, permission, principal, host }: Acl): boolean {
-  if (permission === "deny" && !canMatchHost(host)) return false;
+  if (isSubnet(host) || (permission === "deny" && !canMatchHost(host))) return false;
   if ([name, host, principal.replace(/^User:/, "")].some((text) => text !== text.trim())) return false;
   if (type === "cluster" && (name !== CLUSTER || pattern !== "literal")) return false;
   return (

@@ -5,6 +5,7 @@ import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/tools/access/quotas.js";
 import { filtersOf, rulesOf } from "../../../src/tools/access/acl-options.js";
 import { backup } from "../../../src/tools/backup/backup.js";
+import * as clusterMetadata from "../../../src/tools/backup/read-cluster-metadata.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { configure } from "../../../src/tools/backup/restore/topic-admin-requests.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
@@ -64,6 +65,28 @@ test("passwords, ACLs, quotas and settings are restored, but not into a cluster 
     await restore(open, store, { topics: null, without: ["acls"] }, silentLine());
     expect(await exported(open)).toMatchObject({ credentials: [], errorMessage: expect.stringContaining("logged in") });
   });
+});
+
+test("an ACL for a subnet, which older builds stored, is reported and does not stop a restore", async () => {
+  const [source, store] = [await cluster({ settings, users: { admin: "old", alice: "secret" } }), await folderStore()];
+  const admin = await logIn(source, "admin", "old");
+  const acl = { ...RULE, operation: "describe", principal: "User:alice" } as const;
+  await addAcls(admin, [acl]);
+  const { readCluster } = clusterMetadata;
+  const older = vi.spyOn(clusterMetadata, "readCluster").mockImplementation(async (...all) => {
+    const found = await readCluster(...all);
+    return { ...found, cluster: { ...found.cluster, acls: [acl, { ...acl, host: "10.0.0.0/8" }] } };
+  });
+  onTestFinished(() => older.mockRestore());
+  await backup(admin, store, { topics: null }, silentLine());
+  older.mockRestore();
+
+  const target = await emptyCluster({ settings, users: { admin: "new" } });
+  const there = await logIn(target, "admin", "new");
+  const { text } = await restore(there, store, { topics: null, with: ["users", "acls"] }, silentLine());
+  expect(text).toMatch(/subnet:\s+allow\s+User:alice\s+from\s+10.0.0.0\/8/);
+  expect((await listAcls(there, filtersOf({}, "match"))).data).toEqual([acl]);
+  await logIn(target, "alice", "secret");
 });
 
 test("a commit waits for a commit hold, which ends when its connection closes or it times out", async () => {

@@ -189,3 +189,11 @@ test("an export plans no change on its own cluster and everything on an empty on
     expect(plan(written, cluster({})).changes).toHaveLength(3 + odd.length + 2);
   }
 });
+
+test("an export omits an ACL for a subnet, because no cluster would accept it", () => {
+  const resource = { type: "group", pattern: "literal", name: "g" } as const;
+  const acl: Acl = { ...resource, permission: "allow", operation: "read", host: "10.0.0.0/8", principal: "User:a" };
+  const { text, leftOut } = describeCluster(cluster({}, { acls: [acl] }));
+  expect(leftOut).toHaveLength(1);
+  expect(plan(text, cluster({})).changes).toEqual([]);
+});

@@ -15,6 +15,8 @@ const ANY = 1;
 const PATTERN_CODES = { match: 2, literal: 3, prefixed: 4 } as const;
 const PERMISSION_CODES = { deny: 2, allow: 3 } as const;
 
+export { isSubnet } from "../../../protocol/security/acl/acl.js";
+
 type Creation = CreateAclsRequest["creations"][number];
 
 function wrong(message: string): Outcome {
@@ -49,11 +51,6 @@ export function readRule(requested: Creation): Acl | Outcome {
   if (permission === null) return wrong("the permission must be allow or deny");
   if (!principal.includes(":")) return wrong(`${principal} is not a valid principal: the format is User:NAME`);
   return { type, pattern, name, permission, operation, host, principal };
-}
-
-/** Whether Kafka 4.4 interprets this host of an ACL as a subnet (KIP-1276). */
-export function isSubnet(host: string): boolean {
-  return host.includes("/");
 }
 
 /** An ACL's resource fields in responses. */

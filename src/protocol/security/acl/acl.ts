@@ -34,6 +34,11 @@ export interface Acl extends Resource, AclEntry {}
 export const ANY = "*";
 export const ANY_USER = "User:*";
 
+/** Whether Kafka 4.4 interprets this host of an ACL as a subnet (KIP-1276). */
+export function isSubnet(host: string): boolean {
+  return host.includes("/");
+}
+
 export function resourceText({ type, pattern, name }: Resource): string {
   return `${type}/${pattern}/${name}`;
 }

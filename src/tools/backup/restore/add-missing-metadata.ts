@@ -1,7 +1,7 @@
 /** Adds the backup's users, ACLs, quotas and settings that the target lacks. Existing entries are not changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { entityText } from "../../cluster-file/cluster-file.js";
-import type { Acl } from "../../../protocol/security/acl/acl.js";
+import { type Acl, isSubnet } from "../../../protocol/security/acl/acl.js";
 import { addAcls } from "../../access/acls.js";
 import { alterQuotas } from "../../access/quotas.js";
 import { observe } from "../../apply/read-cluster-state.js";
@@ -56,6 +56,8 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
     return wants(part) ? [{ part, added: lacking.length, kept: all.length - lacking.length, carryOut }] : [];
   };
   const [acls, quotas] = [new Set(state.acls.map(aclText)), new Set(state.quotas.map((one) => entityText(one.entity)))];
+  // Brokers reject an ACL for a subnet. Builds up to 0.6.0 stored it, but matched no client with it.
+  const omittedAcls = wants("acls") ? (stored.acls ?? []).filter(({ host }) => isSubnet(host)) : [];
   const ownUser = ownUserOf(side);
   const users = [...groupBy(stored.users ?? [], ({ user }) => user)];
   const plans: readonly ClusterPlan[] = [
@@ -75,7 +77,9 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
     ),
     ...plan(
       "acls",
-      (stored.acls ?? []).toSorted((a, b) => Number(b.permission === "deny") - Number(a.permission === "deny")),
+      (stored.acls ?? [])
+        .filter(({ host }) => !isSubnet(host))
+        .toSorted((a, b) => Number(b.permission === "deny") - Number(a.permission === "deny")),
       (acl) => acls.has(aclText(acl)),
       (some) => side.anyBroker((client) => addAcls(client, some)),
     ),
@@ -96,7 +100,8 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
     const current = state.settings.get(name) ?? backedUp;
     return current === backedUp ? [] : [{ name, current, backedUp }];
   });
-  return { plans, keptSettings, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
+  const addedSettings = new Map(added.filter(([name]) => !state.settings.has(name)));
+  return { plans, keptSettings, addedSettings, omittedAcls };
 }
 
 function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {

@@ -140,7 +140,11 @@ export async function planRestore(
     notes.push(
       `this cluster may be in use, so ${spared.join(", ")} are not restored; use --with ${spared.join(",")} to add the missing ones`,
     );
-  const { plans: added, addedSettings, keptSettings } = await planCluster(side, manifest.cluster, parts);
+  const { plans: added, addedSettings, keptSettings, omittedAcls } = await planCluster(side, manifest.cluster, parts);
+  for (const { permission, principal, host, operation, type, name } of omittedAcls)
+    notes.push(
+      `an ACL is not restored, because its host is a subnet: ${permission} ${principal} from ${host} to ${operation} ${type} ${name}; add one for each address`,
+    );
   const followed = isStandby ? await planStandby(side, store, manifest, { parts, added }) : null;
   const cluster = followed?.plans ?? added;
   notes.push(...(followed?.notes ?? []));
