@@ -70,7 +70,7 @@ export async function inWorld<T>(
 }
 
 /** Returns the connection options, including the credentials and certificates from --command-config. */
-export function reachOf(
+export function connectOptionsOf(
   world: HostWorld,
   { commandConfig, clientFile, bootstrap }: ClusterOptions,
   names = USUAL_OPTIONS,
@@ -100,8 +100,8 @@ export function withCluster<T>(
   within = withWorld,
 ): Promise<T> {
   return within(async (world) => {
-    const reach = reachOf(world, options);
-    const client = await KafkaClient.connect(reach, addresses(options.bootstrap), TIMEOUT_MS, note);
+    const connectOptions = connectOptionsOf(world, options);
+    const client = await KafkaClient.connect(connectOptions, addresses(options.bootstrap), TIMEOUT_MS, note);
     try {
       if (needs === "write") {
         await requireQuorum(client, note);
@@ -121,11 +121,13 @@ export function withCluster<T>(
 /** For a command that checks the network before it connects. */
 export async function runUnconnected(
   options: ClusterOptions,
-  run: (reach: ConnectOptions, connect: () => Promise<KafkaClient>) => Promise<CommandResult>,
+  run: (connectOptions: ConnectOptions, connect: () => Promise<KafkaClient>) => Promise<CommandResult>,
 ): Promise<void> {
   const result = await withWorld((world) => {
-    const reach = reachOf(world, options);
-    return run(reach, () => KafkaClient.connect(reach, addresses(options.bootstrap), TIMEOUT_MS, note));
+    const connectOptions = connectOptionsOf(world, options);
+    return run(connectOptions, () =>
+      KafkaClient.connect(connectOptions, addresses(options.bootstrap), TIMEOUT_MS, note),
+    );
   });
   await show(options, result);
 }

@@ -125,7 +125,7 @@ test("settings may be numbers, and a heartbeat interval of 0, which Kafka accept
     expect(settings?.get("auto.create.topics.enable")).toBe("false");
     await createTopics(client, [{ name: "orders", partitions: 1, replicas: 1, configs: [] }]);
     // Without heartbeats, the controller would fence the broker during this time.
-    await client.reach.clock.sleep(1.2 * Number(settings?.get("broker.session.timeout.ms")));
+    await client.connectOptions.clock.sleep(1.2 * Number(settings?.get("broker.session.timeout.ms")));
     expect((await describeTopic(client, "orders")).partitions).toMatchObject([{ leader: 1, epoch: 0 }]);
     await write(client, "orders", 0, 1);
   });

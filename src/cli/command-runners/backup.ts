@@ -39,11 +39,13 @@ export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep &
   return online(given.to, given, async (client, store, line) => {
     const { text, data } = await backup(client, store, given, line);
     const verified =
-      given.verify === true ? await verify(store, [data.id], new Throttle(client.reach.clock, line)) : null;
+      given.verify === true ? await verify(store, [data.id], new Throttle(client.connectOptions.clock, line)) : null;
     const exitCode = verified?.exitCode ?? 0;
     const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
     // The backup is complete and must be reported even if pruning fails.
-    const pruned = prunes ? await prune(store, client.reach, { ...given, spare: data.id }).catch(failedPrune) : null;
+    const pruned = prunes
+      ? await prune(store, client.connectOptions, { ...given, spare: data.id }).catch(failedPrune)
+      : null;
     const pruneError = pruned?.data === null ? pruned.text : null;
     return {
       text: [text, verified?.text, pruned?.text].filter(Boolean).join("\n"),

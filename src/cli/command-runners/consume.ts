@@ -101,7 +101,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
       options,
       "leaders",
       (client) => {
-        const idle = options.idleMs === undefined ? null : idleTimeout(client.reach.clock, options.idleMs);
+        const idle = options.idleMs === undefined ? null : idleTimeout(client.connectOptions.clock, options.idleMs);
         const stop = Promise.race([
           ...(idle ? [idle.expired] : []),
           ...(options.group === undefined ? [] : [untilSignal()]),
@@ -121,7 +121,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
         return withRegistryIfAny(client, options, async (registry) => {
           if (registry === null) return read(show);
           const { decoding } = await import("../../tools/schemas/decode-consumed-records.js");
-          return read(decoding(registry, client.reach.clock, parts, { show, note }, options), registry);
+          return read(decoding(registry, client.connectOptions.clock, parts, { show, note }, options), registry);
         });
       },
       inWorld,
@@ -142,7 +142,7 @@ async function parseFilter(texts: readonly string[]): Promise<ConsumeFilter> {
 }
 
 async function selection(
-  { reach: { clock } }: KafkaClient,
+  { connectOptions: { clock } }: KafkaClient,
   registry: RegistryClient | null,
   where: ConsumeFilter | null,
   { key, mapEntries }: Given,

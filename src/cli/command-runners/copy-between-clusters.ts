@@ -1,7 +1,7 @@
 /** Runs `kontiki copy`: connects to both clusters, shows progress, and handles Ctrl-C. */
 import { exit, onStopSignal } from "../../platform/host/process/args-env-stdio.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { type ClusterOptions, reachOf, show, withWorld } from "../run-cluster-command.js";
+import { type ClusterOptions, connectOptionsOf, show, withWorld } from "../run-cluster-command.js";
 import { addresses } from "../../tools/common/parse-option-values.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/stderr-messages.js";
@@ -17,7 +17,7 @@ export async function runCopy(from: ClusterOptions, to: ClusterOptions, options:
   const result = await withWorld(async (world) => {
     const connect = (name: string, given: ClusterOptions, names: OptionNames) =>
       inCluster(name, () =>
-        KafkaClient.connect(reachOf(world, given, names), addresses(given.bootstrap), TIMEOUT_MS, note),
+        KafkaClient.connect(connectOptionsOf(world, given, names), addresses(given.bootstrap), TIMEOUT_MS, note),
       );
     const clients = {
       source: await connect("source", from, SOURCE_OPTIONS),

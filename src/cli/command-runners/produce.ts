@@ -62,7 +62,7 @@ export async function produceFromInput(
     throw new UsageError(
       "--input-format json reads keys, values and nulls from the lines of standard input: remove --key-separator, --null-values, --null-marker and --file",
     );
-  const timestamp = timestampOf(words.timestamp, client.reach.clock.wallMs());
+  const timestamp = timestampOf(words.timestamp, client.connectOptions.clock.wallMs());
   // Node replaces invalid UTF-8 in arguments with U+FFFD before the program sees them.
   const texts = [key, ...(words.header ?? []).map(({ value }) => value && Buffer.from(value).toString())];
   if (texts.some((text) => text?.includes("\ufffd")))
@@ -127,7 +127,7 @@ async function withSchemaCheck<T>(
   const encoded = { key: words.keySchema, value: words.schema };
   const parts = (["key", "value"] as const).filter((part) => encoded[part] === undefined);
   const runWith = (registry: RegistryClient | null) =>
-    run(schemaCheck(registry, client.reach.clock, { topic, parts, note: warn }));
+    run(schemaCheck(registry, client.connectOptions.clock, { topic, parts, note: warn }));
   if (!isRegistryKnown) return runWith(null);
   return (await import("../connect/open-schema-registry.js")).withRegistryOf(client, words, runWith);
 }

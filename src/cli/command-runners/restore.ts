@@ -17,7 +17,8 @@ type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment;
 export function runRestore(given: Given) {
   return online(given.from, given, (client, store, line) => {
     const { until } = given;
-    const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
+    const untilMs =
+      until && ("agoMs" in until ? Math.floor(client.connectOptions.clock.wallMs() - until.agoMs) : until.sinceMs);
     if (until !== undefined && "isLocal" in until && until.isLocal)
       line.warn(`--until has no time zone, so local time is assumed: ${timeText(until.sinceMs)}`);
     let isStopped = false;

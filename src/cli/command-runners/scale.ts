@@ -11,7 +11,14 @@ import { keepsLogDirs } from "../../tools/scale/keeps-log-dirs.js";
 import { CredentialsMissing, scale, type ScaleOptions } from "../../tools/scale/scale.js";
 import { missingSecrets } from "../connect/missing-secrets.js";
 import { note } from "../output/stderr-messages.js";
-import { type ClusterOptions, reachOf, runUnconnected, show, TIMEOUT_MS, withWorld } from "../run-cluster-command.js";
+import {
+  type ClusterOptions,
+  connectOptionsOf,
+  runUnconnected,
+  show,
+  TIMEOUT_MS,
+  withWorld,
+} from "../run-cluster-command.js";
 
 interface Given extends ClusterOptions {
   readonly before?: boolean;
@@ -25,10 +32,11 @@ export async function runScale(given: Given, requested: ScaleOptions): Promise<v
   for (const text of given.settings ?? []) (missing === null ? checkSettings : checkSettingsWithoutFiles)(text);
   // A mesh policy also closes the connections to running brokers, so that must not let a change abandon their data.
   const options = abandonsLogDirs(given.settings ?? []) ? { ...requested, pods: undefined } : requested;
-  if (missing === null) return runUnconnected(given, (reach, connect) => scale(reach, connect, at, when, options));
+  if (missing === null)
+    return runUnconnected(given, (connectOptions, connect) => scale(connectOptions, connect, at, when, options));
   note(`${missing}: the new settings were only partly checked, and a pod does not start without its Secrets`);
   const result = await withWorld((world) => {
-    const connect = async () => KafkaClient.connect(currentReach(world, given), at, TIMEOUT_MS, note);
+    const connect = async () => KafkaClient.connect(currentConnectOptions(world, given), at, TIMEOUT_MS, note);
     return scale(world, connect, at, when, options);
   });
   await show(given, result);
@@ -42,10 +50,10 @@ function abandonsLogDirs(wanted: readonly string[]): boolean {
 }
 
 /** Reads the client file again, because its Secrets may have appeared. @throws CredentialsMissing */
-function currentReach(world: HostWorld, { bootstrap, commandConfig }: ClusterOptions) {
+function currentConnectOptions(world: HostWorld, { bootstrap, commandConfig }: ClusterOptions) {
   const missing = missingSecrets();
   try {
-    return reachOf(world, { bootstrap, ...(commandConfig !== undefined && { commandConfig }) });
+    return connectOptionsOf(world, { bootstrap, ...(commandConfig !== undefined && { commandConfig }) });
   } catch (error) {
     if (missing === null || !(error instanceof SettingsError || error instanceof UsageError)) throw error;
     throw new CredentialsMissing(`the cluster is running, and ${missing}: create it outside this upgrade; waiting`);

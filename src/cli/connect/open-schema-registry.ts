@@ -37,9 +37,9 @@ export async function withRegistryOf<T>(
 ): Promise<T> {
   if (isRegistryNamed(options)) return withNamedRegistry(options, run);
   if (options.registryCa !== undefined) throw new UsageError("--registry-ca requires --registry");
-  const { reach, address, timeoutMs } = client;
+  const { connectOptions, address, timeoutMs } = client;
   const known = hasRegistry(client) ? (await client.metadata([])).brokers : [];
-  const cluster = new ClusterClient({ reach, addresses: [address], timeoutMs }, { known });
+  const cluster = new ClusterClient({ connectOptions, addresses: [address], timeoutMs }, { known });
   try {
     return await run(new RegistryClient(clusterTransport(cluster)));
   } finally {

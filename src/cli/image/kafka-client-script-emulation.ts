@@ -9,7 +9,7 @@ import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
-import { type ClusterOptions, reachOf, runUnconnected, inWorld } from "../run-cluster-command.js";
+import { type ClusterOptions, connectOptionsOf, runUnconnected, inWorld } from "../run-cluster-command.js";
 import { addresses, INT32_MAX, wholeNumber } from "../../tools/common/parse-option-values.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { openClientFile } from "../connect/apply-client-config-file.js";
@@ -200,8 +200,8 @@ async function runCommand(line: ToolArguments, words: readonly string[]): Promis
 /** Waits for a broker, as Kafka's tools do. */
 async function reachableCluster(cluster: ClusterOptions): Promise<ClusterOptions> {
   await inWorld(async (world) => {
-    const reach = reachOf(world, cluster);
-    const connect = () => KafkaClient.connect(reach, addresses(cluster.bootstrap), WAIT_MS);
+    const connectOptions = connectOptionsOf(world, cluster);
+    const connect = () => KafkaClient.connect(connectOptions, addresses(cluster.bootstrap), WAIT_MS);
     (await retryFor(world.clock, { forMs: WAIT_MS, everyMs: RETRY_MS }, connect)).close();
   });
   return cluster;

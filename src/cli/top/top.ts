@@ -47,7 +47,7 @@ export async function top(options: TopOptions): Promise<void> {
   await withCluster(options, "nothing", async (client) => {
     const others = client.broker.greeting.state?.isServing === false ? [] : (await client.metadata([])).brokers;
     client.close();
-    await new Top(client.reach, [client.address, ...addresses(options.bootstrap), ...others], state).ended;
+    await new Top(client.connectOptions, [client.address, ...addresses(options.bootstrap), ...others], state).ended;
   });
   exit(0);
 }
@@ -74,13 +74,13 @@ class Top {
   #fail: (bug: unknown) => void = () => undefined;
 
   constructor(
-    readonly reach: ConnectOptions,
+    readonly connectOptions: ConnectOptions,
     brokers: readonly Address[],
     state: State,
   ) {
     this.#state = state;
     this.#prefer(brokers);
-    this.#pool = new ConnectionPool(reach.clock);
+    this.#pool = new ConnectionPool(connectOptions.clock);
     this.#screen = openScreen({ key: (key) => this.#onKey(key), redraw: () => this.#draw() });
     this.ended = new Promise<void>((resolve, reject) => ([this.#quit, this.#fail] = [resolve, reject])).finally(() => {
       this.#screen.close();
@@ -119,13 +119,13 @@ class Top {
   #poll(): void {
     this.#stopPolling();
     if (this.#state.here.route.kind === "help") return void (this.#content = { ...NOTHING, page: HELP_PAGE });
-    const lease = (this.#lease = this.#pool.lease(this.reach));
+    const lease = (this.#lease = this.#pool.lease(this.connectOptions));
     this.#load(lease)
       .then(({ nextMs, ...content }) => {
         if (this.#lease !== lease) return;
         this.#stopPolling();
         this.#content = content;
-        this.#timer = this.reach.clock.after(nextMs, () => this.#poll());
+        this.#timer = this.connectOptions.clock.after(nextMs, () => this.#poll());
         this.#draw();
       })
       .catch(this.#fail);
@@ -134,7 +134,7 @@ class Top {
   async #load(lease: Lease): Promise<Content & { readonly nextMs: number }> {
     const request = { ...requestOf(this.#state), quick: this.#content.page === null };
     try {
-      const client = await KafkaClient.connect(lease.reach, this.#brokers, TIMEOUT_MS);
+      const client = await KafkaClient.connect(lease.connectOptions, this.#brokers, TIMEOUT_MS);
       this.#prefer([client.address]);
       const { page, order, nextMs } = await load(client, this.#memory, request);
       return { page, order, nextMs: Math.max(POLL_MS, nextMs * BROKERS_PART), error: null };

@@ -71,7 +71,7 @@ export async function alterUserScramCredentials<const Changes extends readonly C
   const upsertions = changes.flatMap((change) => {
     if (change.password === null) return [];
     const { name, mechanism, password, iterations } = change;
-    const salt = saltFrom(client.reach.random.bytes(SALT_DRAW_BYTES));
+    const salt = saltFrom(client.connectOptions.random.bytes(SALT_DRAW_BYTES));
     const saltedPassword = saltPassword(mechanism, password, { salt, iterations });
     return [{ name, mechanism: MECHANISM_CODES[mechanism], iterations, salt, saltedPassword }];
   });

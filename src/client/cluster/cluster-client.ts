@@ -55,7 +55,7 @@ type Requests<T> = (broker: KafkaClient) => Promise<T>;
 export class ClusterClient {
   /** The cached metadata from the latest lookups. */
   readonly metadata = new ClusterMetadata();
-  readonly reach: ConnectOptions;
+  readonly connectOptions: ConnectOptions;
   readonly name: string | null;
   readonly #first: KafkaClient | null;
   /** The timeout of requests to a coordinator. */
@@ -68,14 +68,14 @@ export class ClusterClient {
 
   /** @param from an open connection, which the caller must close, or bootstrap addresses to connect to on demand */
   constructor(from: KafkaClient | Bootstrap, { name, known = [], requestMs = from.timeoutMs }: ClusterOptions = {}) {
-    const { reach, timeoutMs } = from;
+    const { connectOptions, timeoutMs } = from;
     const addresses = [...(from instanceof KafkaClient ? [from.address] : from.addresses), ...known];
-    this.reach = reach;
+    this.connectOptions = connectOptions;
     this.name = name ?? null;
     this.#first = from instanceof KafkaClient ? from : null;
     this.#timeoutMs = timeoutMs;
     this.#requestMs = requestMs;
-    this.#connections = new Connections({ reach, addresses, timeoutMs }, this.metadata, this.#first);
+    this.#connections = new Connections({ connectOptions, addresses, timeoutMs }, this.metadata, this.#first);
   }
 
   /** The connection that was passed to the constructor. */
@@ -85,15 +85,15 @@ export class ClusterClient {
   }
 
   get clock(): Clock {
-    return this.reach.clock;
+    return this.connectOptions.clock;
   }
 
   get user(): string | null {
-    return userOf(this.reach);
+    return userOf(this.connectOptions);
   }
 
   get aim(): CommandFormatter {
-    return this.reach.aim ?? unchangedCommand;
+    return this.connectOptions.aim ?? unchangedCommand;
   }
 
   // ---- Cached metadata
@@ -340,5 +340,5 @@ export function withAllBrokers<T>(first: KafkaClient, work: (all: ClusterConnect
 
 /** Retries requests on one connection for a few seconds, unless the connection has closed. */
 export function retryWhileMoving<T>(client: KafkaClient, attempt: () => Promise<T>): Promise<T> {
-  return retryFor(client.reach.clock, SHORT, attempt, () => client.ended);
+  return retryFor(client.connectOptions.clock, SHORT, attempt, () => client.ended);
 }

@@ -3,8 +3,8 @@
  * and close as usual, but a lease's connect options give them connections that are already authenticated. Each
  * connection has one borrower at a time, so a slow request delays no other command.
  *
- *   const lease = pool.lease(reach);
- *   try { await view(await KafkaClient.connect(lease.reach, …)); } finally { lease.end(); }
+ *   const lease = pool.lease.connectOptions);
+ *   try { await view(await KafkaClient.connect(lease.connectOptions, …)); } finally { lease.end(); }
  */
 import type { BrokerClient } from "../connection/broker-client.js";
 import { type BrokerConnection, ConnectionLost } from "../connection/connection.js";
@@ -29,9 +29,9 @@ export class ConnectionPool {
 
   constructor(readonly clock: Clock) {}
 
-  /** @param reach must contain the same credentials in every call */
-  lease(reach: ConnectOptions): Lease {
-    return new Lease(this, reach);
+  /** @param connectOptions must contain the same credentials in every call */
+  lease(connectOptions: ConnectOptions): Lease {
+    return new Lease(this, connectOptions);
   }
 
   take(address: Address): BrokerClient | null {
@@ -81,7 +81,7 @@ export class ConnectionPool {
 
 /** The connections borrowed for one task. The task uses `reach`, `transferMs` and `end`; KafkaClient uses the rest. */
 export class Lease implements ConnectionLease {
-  readonly reach: ConnectOptions;
+  readonly connectOptions: ConnectOptions;
   /** The clients that currently borrow a connection. */
   readonly #held = new Set<KafkaClient>();
   #hasEnded = false;
@@ -90,9 +90,9 @@ export class Lease implements ConnectionLease {
 
   constructor(
     readonly pool: ConnectionPool,
-    reach: ConnectOptions,
+    connectOptions: ConnectOptions,
   ) {
-    this.reach = { ...reach, lease: this };
+    this.connectOptions = { ...connectOptions, lease: this };
   }
 
   /** The last time at which a slow transfer made progress on any connection of this lease. */
@@ -120,7 +120,7 @@ export class Lease implements ConnectionLease {
     const idle = this.pool.take(address);
     if (idle === null) return null;
     try {
-      return await idle.reuse(timeoutMs, withinMs, this.reach.softwareVersion);
+      return await idle.reuse(timeoutMs, withinMs, this.connectOptions.softwareVersion);
     } catch (error) {
       idle.connection.close();
       // The broker has restarted, or the SASL session has expired.

@@ -9,7 +9,7 @@ import { Retriable, UserError } from "./errors.js";
 import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./kafka-client.js";
 
 export interface Bootstrap {
-  readonly reach: ConnectOptions;
+  readonly connectOptions: ConnectOptions;
   readonly addresses: readonly Address[];
   /** The timeout of requests that any broker can serve. */
   readonly timeoutMs: number;
@@ -84,14 +84,14 @@ export class Connections {
    * problem with the advertised address instead of the user's bootstrap address.
    */
   async toAddress(address: Address, timeoutMs: number): Promise<KafkaClient> {
-    const { reach, addresses } = this.bootstrap;
+    const { connectOptions, addresses } = this.bootstrap;
     try {
-      return await KafkaClient.connect(reach, [address], timeoutMs);
+      return await KafkaClient.connect(connectOptions, [address], timeoutMs);
     } catch (error) {
       const attempt =
         error instanceof UserError && error.fault?.code === "no-broker" ? error.fault.attempts[0] : undefined;
       if (attempt === undefined) throw error;
-      throw errorFor(reach, { code: "advertised", from: addressText(addresses[0] ?? address), attempt });
+      throw errorFor(connectOptions, { code: "advertised", from: addressText(addresses[0] ?? address), attempt });
     }
   }
 
@@ -109,19 +109,19 @@ export class Connections {
     if (this.#any?.ended === false) return this.#any;
     this.#requireOpen();
     if (this.#any !== null) this.#markFailed(this.#any.address);
-    const { reach, addresses, timeoutMs } = this.bootstrap;
+    const { connectOptions, addresses, timeoutMs } = this.bootstrap;
     const known = new Map(
       [...addresses, ...this.metadata.brokers.values()].map((address) => [addressText(address), address]),
     );
     const failedAtMs = (where: string) => this.#failedAtMs.get(where) ?? -1;
     const ordered = [...known].sort(([a], [b]) => failedAtMs(a) - failedAtMs(b)).map(([, address]) => address);
-    this.#any = await KafkaClient.connect(reach, ordered, timeoutMs);
+    this.#any = await KafkaClient.connect(connectOptions, ordered, timeoutMs);
     if (this.#isClosed) this.#any.close();
     return this.#any;
   }
 
   #markFailed(address: Address): void {
-    this.#failedAtMs.set(addressText(address), this.bootstrap.reach.clock.nowMs());
+    this.#failedAtMs.set(addressText(address), this.bootstrap.connectOptions.clock.nowMs());
   }
 
   #requireOpen(): void {

@@ -1,6 +1,6 @@
 /** One connection to one broker of any Kafka-compatible cluster. Failures are thrown as UserErrors with a fault. */
 import { errorMessage } from "../../platform/base/cross-realm-type-checks.js";
-import { BrokerClient, type Reach as ClientReach } from "../connection/broker-client.js";
+import { BrokerClient, type ClientServices as ClientReach } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
 import type { ReportedState } from "../connection/handshake.js";
 import { MetadataRequest, MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
@@ -104,7 +104,7 @@ export class KafkaClient {
   #isReturned = false;
 
   private constructor(
-    readonly reach: ConnectOptions,
+    readonly connectOptions: ConnectOptions,
     readonly address: Address,
     readonly broker: BrokerClient,
   ) {
@@ -116,16 +116,16 @@ export class KafkaClient {
   }
 
   get user(): string | null {
-    return userOf(this.reach);
+    return userOf(this.connectOptions);
   }
 
   get aim(): CommandFormatter {
-    return this.reach.aim ?? unchangedCommand;
+    return this.connectOptions.aim ?? unchangedCommand;
   }
 
   /** Returns a client on the same connection that formats suggested commands with `aim`, as do its derived clients. */
   aiming(aim: CommandFormatter): KafkaClient {
-    return new KafkaClient({ ...this.reach, aim }, this.address, this.broker);
+    return new KafkaClient({ ...this.connectOptions, aim }, this.address, this.broker);
   }
 
   get ended(): boolean {
@@ -138,22 +138,24 @@ export class KafkaClient {
    * @throws Retriable if no broker responds, with the cause for each address
    */
   static connect(
-    reach: ConnectOptions,
+    connectOptions: ConnectOptions,
     addresses: readonly Address[],
     timeoutMs: number,
     note: (text: string) => void = () => undefined,
   ): Promise<KafkaClient> {
-    return retryRejectedLogin(reach, () => KafkaClient.#connectToAny(reach, addresses, timeoutMs, note));
+    return retryRejectedLogin(connectOptions, () =>
+      KafkaClient.#connectToAny(connectOptions, addresses, timeoutMs, note),
+    );
   }
 
   static async #connectToAny(
-    reach: ConnectOptions,
+    connectOptions: ConnectOptions,
     addresses: readonly Address[],
     timeoutMs: number,
     note: (text: string) => void,
   ): Promise<KafkaClient> {
-    const { clock } = reach;
-    reach.lease?.check();
+    const { clock } = connectOptions;
+    connectOptions.lease?.check();
     const slow = clock.after(SLOW_MS, () =>
       note(`no broker has responded yet, still trying ${addresses.map(addressText).join(", ")}`),
     );
@@ -165,13 +167,13 @@ export class KafkaClient {
     const failures: UserError[] = [];
     const attempts: Promise<void>[] = [];
     for (const [i, address] of addresses.entries()) {
-      const attempt = KafkaClient.#connectWithRetries(reach, address, timeoutMs, untilMs).then(
+      const attempt = KafkaClient.#connectWithRetries(connectOptions, address, timeoutMs, untilMs).then(
         (client) => {
           if (found.length > 0) client.close();
           else (client.#state?.isServing === false ? waiting : found).push(client);
         },
         (error: unknown) =>
-          void (failures[i] = error instanceof UserError ? error : unreachable(reach, address, error)),
+          void (failures[i] = error instanceof UserError ? error : unreachable(connectOptions, address, error)),
       );
       attempts.push(attempt);
       await Promise.race([attempt, clock.sleep(headStartMs)]);
@@ -190,7 +192,7 @@ export class KafkaClient {
     if (failures.length === 1 && failures[0] instanceof ClosedWithoutResponse) throw failures[0];
     const faults = failures.flatMap(({ fault }) => (fault !== null && "where" in fault ? [fault] : []));
     throw errorFor(
-      reach,
+      connectOptions,
       { code: "no-broker", attempts: faults },
       new AggregateError(failures.map(({ cause }) => cause)),
     );
@@ -198,35 +200,36 @@ export class KafkaClient {
 
   /** Retries the handshake, because a broker that disconnects immediately may briefly be at its connection limit. */
   static async #connectWithRetries(
-    reach: ConnectOptions,
+    connectOptions: ConnectOptions,
     address: Address,
     timeoutMs: number,
     untilMs: number,
   ): Promise<KafkaClient> {
     for (const pauseMs of HANDSHAKE_RETRY_MS) {
       const client = await nullOnError(
-        KafkaClient.#handshake(reach, address, timeoutMs, untilMs),
+        KafkaClient.#handshake(connectOptions, address, timeoutMs, untilMs),
         ClosedWithoutResponse,
       );
       if (client !== null) return client;
-      await reach.clock.sleep(pauseMs);
+      await connectOptions.clock.sleep(pauseMs);
     }
-    return KafkaClient.#handshake(reach, address, timeoutMs, untilMs);
+    return KafkaClient.#handshake(connectOptions, address, timeoutMs, untilMs);
   }
 
   static async #handshake(
-    reach: ConnectOptions,
+    connectOptions: ConnectOptions,
     address: Address,
     timeoutMs: number,
     untilMs: number,
   ): Promise<KafkaClient> {
-    if (reach.open !== undefined) return new KafkaClient(reach, address, await reach.open(address, timeoutMs));
-    const { security, lease, clientId = "kontiki-cli" } = reach;
-    const leftMs = () => Math.max(1, untilMs - reach.clock.nowMs());
+    if (connectOptions.open !== undefined)
+      return new KafkaClient(connectOptions, address, await connectOptions.open(address, timeoutMs));
+    const { security, lease, clientId = "kontiki-cli" } = connectOptions;
+    const leftMs = () => Math.max(1, untilMs - connectOptions.clock.nowMs());
     const tls = security === undefined ? undefined : tlsOptionsFor(security, address.host);
     const options = {
       clientId,
-      software: { name: "kontiki-cli", version: reach.softwareVersion ?? VERSION, asksState: true },
+      software: { name: "kontiki-cli", version: connectOptions.softwareVersion ?? VERSION, asksState: true },
       timeoutMs,
       ...(tls === undefined ? {} : { tls }),
       ...(security?.sasl == null ? {} : { login: security.sasl }),
@@ -234,15 +237,19 @@ export class KafkaClient {
     let client: KafkaClient;
     try {
       const reused = (await lease?.take(address, timeoutMs, leftMs())) ?? null;
-      if (reused !== null) return new KafkaClient(reach, address, reused).#leased();
-      client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs()));
+      if (reused !== null) return new KafkaClient(connectOptions, address, reused).#leased();
+      client = new KafkaClient(
+        connectOptions,
+        address,
+        await BrokerClient.open(connectOptions, address, options, leftMs()),
+      );
     } catch (error) {
-      throw toUserError(reach, addressText(address), error);
+      throw toUserError(connectOptions, addressText(address), error);
     }
     try {
       await client.#withFaults(() => client.broker.logIn());
       if (client.speaks(MetadataRequest)) return client.#leased();
-      throw errorFor(reach, { code: "is-controller", where: addressText(address) });
+      throw errorFor(connectOptions, { code: "is-controller", where: addressText(address) });
     } catch (error) {
       client.close();
       throw error;
@@ -250,7 +257,7 @@ export class KafkaClient {
   }
 
   #leased(): this {
-    this.reach.lease?.hold(this);
+    this.connectOptions.lease?.hold(this);
     return this;
   }
 
@@ -259,13 +266,13 @@ export class KafkaClient {
     if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
       const response = await attempt();
-      this.reach.onResponse?.(response);
+      this.connectOptions.onResponse?.(response);
       return response;
     } catch (error) {
       const where = addressText(this.address);
       if (error instanceof ConnectionLost && error.isRemote && this.#state?.isServing === false)
-        throw errorFor(this.reach, { code: "not-serving", where, troubles: this.#state.troubles });
-      throw toUserError(this.reach, where, error);
+        throw errorFor(this.connectOptions, { code: "not-serving", where, troubles: this.#state.troubles });
+      throw toUserError(this.connectOptions, where, error);
     }
   }
 
@@ -346,7 +353,7 @@ export class KafkaClient {
 
   /** Closes the connection or returns it to the pool. Repeated calls have no effect. */
   close(): void {
-    this.#isReturned ||= this.reach.lease?.giveBack(this) ?? false;
+    this.#isReturned ||= this.connectOptions.lease?.giveBack(this) ?? false;
     if (!this.ended) this.broker.close();
   }
 }
@@ -359,13 +366,17 @@ export function errorFor(
   return new (classOf(fault))(wording(fault, aim), fault, { cause });
 }
 
-function unreachable(reach: ConnectOptions, address: Address, cause: unknown): UserError {
-  return errorFor(reach, { code: "unreachable", where: addressText(address), why: errorMessage(cause) }, cause);
+function unreachable(connectOptions: ConnectOptions, address: Address, cause: unknown): UserError {
+  return errorFor(
+    connectOptions,
+    { code: "unreachable", where: addressText(address), why: errorMessage(cause) },
+    cause,
+  );
 }
 
 /** Converts a connection failure to a UserError. Any other error is returned unchanged. */
-function toUserError(reach: ConnectOptions, where: string, error: unknown): unknown {
-  const { tls = null, sasl = null } = reach.security ?? {};
+function toUserError(connectOptions: ConnectOptions, where: string, error: unknown): unknown {
+  const { tls = null, sasl = null } = connectOptions.security ?? {};
   const fault = faultOf(error, where, { hasTls: tls !== null, hasLogin: sasl !== null });
-  return fault === null ? error : errorFor(reach, fault, error);
+  return fault === null ? error : errorFor(connectOptions, fault, error);
 }

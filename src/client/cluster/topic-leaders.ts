@@ -45,7 +45,7 @@ export class TopicLeaders {
 
   /** @throws UserError if the topic does not exist, Retriable if no broker responds */
   async refresh(): Promise<void> {
-    const { clock } = this.first.reach;
+    const { clock } = this.first.connectOptions;
     for (const untilMs = clock.nowMs() + METADATA_PROPAGATION_MS; ; await clock.sleep(PAUSE_MS)) {
       const [topic = { errorCode: -1, topicAuthorizedOperations: UNKNOWN_OPERATIONS }] = await this.#lookUp();
       const error = errorName(topic.errorCode);

@@ -24,7 +24,7 @@ const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;
 /** The fraction of the SASL session lifetime after which to reauthenticate, leaving time for a slow exchange. */
 const RENEW_AFTER = 0.85;
 
-export interface Reach {
+export interface ClientServices {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -56,7 +56,7 @@ export class BrokerClient {
   #renewal: Promise<void> | null = null;
 
   private constructor(
-    readonly reach: Reach,
+    readonly services: ClientServices,
     readonly options: BrokerClientOptions,
     readonly connection: BrokerConnection,
     readonly greeting: Handshake,
@@ -69,22 +69,22 @@ export class BrokerClient {
    * @throws NetworkFault, ConnectionLost, ProtocolError
    */
   static async open(
-    reach: Reach,
+    services: ClientServices,
     { host, port }: Remote,
     options: BrokerClientOptions,
     withinMs = options.timeoutMs,
   ): Promise<BrokerClient> {
-    const { clock } = reach;
+    const { clock } = services;
     const untilMs = clock.nowMs() + withinMs;
     const { clientId, software, tls } = options;
     const connection = await BrokerConnection.open(
-      reach,
+      services,
       { host, port, timeoutMs: withinMs, ...(tls === undefined ? {} : { tls }) },
-      { clientId, responseMaxBytes: RESPONSE_MAX_BYTES, ...(reach.memory && { memory: reach.memory }) },
+      { clientId, responseMaxBytes: RESPONSE_MAX_BYTES, ...(services.memory && { memory: services.memory }) },
     );
     try {
       const greeting = await handshake(connection, software, Math.max(1, untilMs - clock.nowMs()));
-      return new BrokerClient(reach, options, connection, greeting);
+      return new BrokerClient(services, options, connection, greeting);
     } catch (error) {
       connection.close();
       throw error;
@@ -102,7 +102,7 @@ export class BrokerClient {
   /** @throws LoginRejected, ConnectionLost */
   async logIn(): Promise<void> {
     const { login } = this.options;
-    const { clock, random } = this.reach;
+    const { clock, random } = this.services;
     if (login === undefined) return;
     if (this.versions.newest(SaslAuthenticateRequest) === null) throw new LoginRejected({ kind: "unsupported" });
     if ("prepare" in login) await login.prepare?.();
@@ -118,7 +118,7 @@ export class BrokerClient {
   async reuse(timeoutMs: number, withinMs: number, version = this.options.software.version): Promise<BrokerClient> {
     const software = { ...this.options.software, version };
     const greeting = await handshake(this.connection, software, withinMs);
-    const next = new BrokerClient(this.reach, { ...this.options, software, timeoutMs }, this.connection, greeting);
+    const next = new BrokerClient(this.services, { ...this.options, software, timeoutMs }, this.connection, greeting);
     next.#renewAtMs = this.#renewAtMs;
     return next;
   }
@@ -140,7 +140,7 @@ export class BrokerClient {
     value: QIn | ((version: number) => QIn),
     newest = request.versions[1],
   ): Promise<R> {
-    if (this.reach.clock.nowMs() >= this.#renewAtMs)
+    if (this.services.clock.nowMs() >= this.#renewAtMs)
       this.#renewal ??= this.logIn().finally(() => (this.#renewal = null)); // Reauthentication (KIP-368).
     if (this.#renewal !== null) await this.#renewal;
     return this.#send(request, response, value, newest);

@@ -22,7 +22,7 @@ export interface RecordToWrite extends Pick<NewRecord, "key" | "value" | "header
  * @throws UserError, whose message says so if the record may have been written
  */
 export async function writeRecord(client: KafkaClient, topic: string, given: RecordToWrite): Promise<Written> {
-  const { partition, key, value, headers = [], timestamp = client.reach.clock.wallMs() } = given;
+  const { partition, key, value, headers = [], timestamp = client.connectOptions.clock.wallMs() } = given;
   const record = { key, value, headers, timestamp };
   const leaders = new TopicLeaders(client, topic, "Produce");
   try {

@@ -33,14 +33,17 @@ export class BrokerConnections {
     const { network, clock, random } = context.world;
     const { bootstrap: addresses, login } = context.settings;
     const open: ConnectOptions["open"] = (address, timeoutMs) => this.open(address, timeoutMs);
-    const reach: ConnectOptions = {
+    const connectOptions: ConnectOptions = {
       network,
       clock,
       random,
       open,
       ...(login !== null && "user" in login && { user: login.user }),
     };
-    this.cluster = new ClusterClient({ reach, addresses, timeoutMs: LOOKUP_MS }, { requestMs: LEADER_REQUEST_MS });
+    this.cluster = new ClusterClient(
+      { connectOptions, addresses, timeoutMs: LOOKUP_MS },
+      { requestMs: LEADER_REQUEST_MS },
+    );
   }
 
   get metadata(): ClusterMetadata {

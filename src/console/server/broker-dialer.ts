@@ -17,7 +17,7 @@ export class BrokerDialer {
 
   constructor(readonly world: ClientWorld) {}
 
-  reach({ own, tls, originProof }: ClusterAccess, sasl: SaslLogin | null): ConnectOptions {
+  connectOptions({ own, tls, originProof }: ClusterAccess, sasl: SaslLogin | null): ConnectOptions {
     const { clock, network, random } = this.world;
     if (tls !== undefined && tls.authorities !== this.#material.authorities)
       this.#material = { own: null, authorities: tls.authorities, allowsPartialChains: tls.allowsPartialChains };

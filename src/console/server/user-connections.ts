@@ -76,7 +76,7 @@ export class UserConnections {
   async run<T>(cluster: ClusterAccess, work: (call: Call) => Promise<T>, abort = new AbortController()): Promise<T> {
     const { signal } = abort;
     const lease = this.#pool.lease({
-      ...this.dialler.reach(cluster, this.login),
+      ...this.dialler.connectOptions(cluster, this.login),
       ...(this.user !== null && { user: this.user }),
     });
     const late = afterSilence(
@@ -91,7 +91,7 @@ export class UserConnections {
     const kept: Call["kept"] = (kind) => this.#keep(kind);
     this.#running.add(abort);
     try {
-      const connected = this.#connect(lease.reach, cluster.bootstrap);
+      const connected = this.#connect(lease.connectOptions, cluster.bootstrap);
       return await Promise.race([connected.then((client) => work({ client, signal, user: this.user, kept })), aborted]);
     } finally {
       this.#running.delete(abort);
@@ -125,10 +125,10 @@ export class UserConnections {
     return this.#kept.get(kind) as T; // the entry is an instance of `kind`
   }
 
-  async #connect(reach: ConnectOptions, bootstrap: readonly Address[]): Promise<KafkaClient> {
+  async #connect(connectOptions: ConnectOptions, bootstrap: readonly Address[]): Promise<KafkaClient> {
     const isLast = (address: Address) => Number(addressText(address) === this.#last);
     const ordered = [...bootstrap].sort((a, b) => isLast(b) - isLast(a));
-    const client = await KafkaClient.connect(reach, ordered, REQUEST_MS).catch((error: unknown) => {
+    const client = await KafkaClient.connect(connectOptions, ordered, REQUEST_MS).catch((error: unknown) => {
       if (!(error instanceof UserError) || error instanceof BadCredentials || error.fault?.code === "no-broker")
         throw error;
       throw new Retriable(`no broker is responding: ${error.message}`, error.fault);

@@ -194,7 +194,7 @@ export interface EventFilter {
 }
 
 /** The result of the attempt to query a node. */
-export type Reach =
+export type Reachability =
   | "answered"
   /** Nothing listens on the node's port, so its process has exited. */
   | "refused"
@@ -209,7 +209,7 @@ export type Reach =
 export interface EventSource {
   readonly node: number;
   readonly role: "broker" | "controller";
-  readonly reach: Reach;
+  readonly reach: Reachability;
   /** Present if the node responded and the client may describe the cluster. */
   readonly state?: SourceState;
 }

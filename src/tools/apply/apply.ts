@@ -307,5 +307,5 @@ async function settled(
   const replan = async () =>
     planChanges(file, await observe(client, interestOf(file)), { deleteTopics, stalePasswords: new Set() });
   const isEmpty = ({ changes, rejections }: ReturnType<typeof planChanges>) => changes.length + rejections.length === 0;
-  return (await readBack(client.reach.clock, SETTLING, replan, isEmpty)).isConfirmed;
+  return (await readBack(client.connectOptions.clock, SETTLING, replan, isEmpty)).isConfirmed;
 }

@@ -60,10 +60,13 @@ export async function compareHashes(
   );
 }
 
-async function tryLogin({ reach, address, broker }: KafkaClient, login: PasswordLogin): Promise<PasswordMatch> {
+async function tryLogin(
+  { connectOptions, address, broker }: KafkaClient,
+  login: PasswordLogin,
+): Promise<PasswordMatch> {
   let probe: BrokerClient | null = null;
   try {
-    probe = await BrokerClient.open(reach, address, { ...broker.options, login });
+    probe = await BrokerClient.open(connectOptions, address, { ...broker.options, login });
     await probe.logIn();
     return "same";
   } catch (error) {

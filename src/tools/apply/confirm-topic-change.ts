@@ -56,7 +56,7 @@ export function deleteSeveral(
   return withClusterClient(client, async (cluster) => {
     const ids = new Map<string, Uuid>();
     const problems: string[] = [];
-    const sinceMs = client.reach.clock.nowMs();
+    const sinceMs = client.connectOptions.clock.nowMs();
     for (const name of new Set(names)) {
       try {
         ids.set(name, await untilKnown(client, name, sinceMs));
@@ -215,8 +215,12 @@ async function alterations(client: KafkaClient, name: string, settings: Settings
  *
  * @throws UserError
  */
-async function untilKnown(client: KafkaClient, name: string, sinceMs = client.reach.clock.nowMs()): Promise<Uuid> {
-  const { clock } = client.reach;
+async function untilKnown(
+  client: KafkaClient,
+  name: string,
+  sinceMs = client.connectOptions.clock.nowMs(),
+): Promise<Uuid> {
+  const { clock } = client.connectOptions;
   for (const untilMs = sinceMs + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
     const topic = await describeTopic(client, name);
     if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return topic.id;

@@ -82,12 +82,12 @@ export interface BackupOptions {
 }
 
 export async function backup(client: KafkaClient, store: Store, options: BackupOptions, line: Line) {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const side = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
   const pace = new Throttle(clock, line, options.throttle);
   try {
     await initCodecs();
-    return await whileRunning(store, client.reach, "backup", async (running) => {
+    return await whileRunning(store, client.connectOptions, "backup", async (running) => {
       while (await running.sees("prune"))
         await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune to finish");
       if (await leavesOutSchemas(side, options)) line.warn(SCHEMAS_LEFT_OUT);
@@ -259,7 +259,7 @@ class Backup {
     const possible: readonly Part[] = this.#scope.topics === null ? PARTS : ["groups"];
     const header = {
       format: FORMAT,
-      id: idFor(point.pointMs, toHex(side.first.reach.random.bytes(2))),
+      id: idFor(point.pointMs, toHex(side.first.connectOptions.random.bytes(2))),
       pointMs: point.pointMs,
       clusterId: side.clusterId,
       version: VERSION,

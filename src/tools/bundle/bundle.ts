@@ -63,8 +63,8 @@ export async function collect(
   { rowsMax, withinMs }: Limits,
   line: Pick<ProgressLine, "everyMs" | "note">,
 ): Promise<Bundle> {
-  const reach = { ...first.reach, wording: withoutBootstrapAdvice(first.reach.wording) };
-  const { clock } = reach;
+  const connectOptions = { ...first.connectOptions, wording: withoutBootstrapAdvice(first.connectOptions.wording) };
+  const { clock } = connectOptions;
   const createdAt = new Date(clock.wallMs()).toISOString().replace(/\.\d+/, "");
   const beganMs = clock.nowMs();
   const until = <T>(ms: number, work: Promise<T>) =>
@@ -77,7 +77,7 @@ export async function collect(
     rowsMax,
     inTime: (work) => until(withinMs, work),
     async connected(run, at = first.address) {
-      const client = await KafkaClient.connect(reach, [at], withinMs + WRAP_UP_MS);
+      const client = await KafkaClient.connect(connectOptions, [at], withinMs + WRAP_UP_MS);
       return run(client).finally(() => client.close());
     },
   };
@@ -141,8 +141,8 @@ async function contentOf(command: (note: (text: string) => void) => Promise<Comm
   return { text, data, missing };
 }
 
-function ownSecrets({ reach }: KafkaClient): readonly string[] {
-  const login = reach.security?.sasl;
+function ownSecrets({ connectOptions }: KafkaClient): readonly string[] {
+  const login = connectOptions.security?.sasl;
   return login != null && "password" in login ? [login.password] : [];
 }
 

@@ -48,11 +48,11 @@ export function sharedLines(
  * brokers do not delay the others.
  */
 export async function rejectedBrokers(
-  { reach }: KafkaClient,
+  { connectOptions }: KafkaClient,
   brokers: readonly (Address & { readonly brokerId: number })[],
 ): Promise<ReadonlyMap<number, string>> {
   const found = await concurrentFlatMap(brokers, async ({ brokerId: id, host, port }) => {
-    const client = await nullOnError(KafkaClient.connect(reach, [{ host, port }], CONNECT_MS));
+    const client = await nullOnError(KafkaClient.connect(connectOptions, [{ host, port }], CONNECT_MS));
     const state = client === null ? null : await nullOnError(client.reportedState());
     client?.close();
     return state?.nodeId === id ? [[id, state.troubles.join("; ")] as const] : [];

@@ -22,20 +22,20 @@ export interface AuthenticationReport {
 type Broker = Address & { readonly id: number; readonly isReachable: boolean };
 
 export async function checkAuthentication(
-  reach: ConnectOptions,
+  connectOptions: ConnectOptions,
   brokers: readonly Broker[],
 ): Promise<AuthenticationReport> {
   const all = await Promise.all(
     brokers.map(async (broker) => ({
       id: broker.id,
-      values: broker.isReachable ? await nullOnError(readSettings(reach, broker)) : null,
+      values: broker.isReachable ? await nullOnError(readSettings(connectOptions, broker)) : null,
     })),
   );
   const unchecked = all.filter(({ values }) => values === null).map(({ id }) => id);
   const checked = all.flatMap(({ id, values }) =>
     values === null ? [] : [{ id, setting: (name: string) => values.get(name) ?? null }],
   );
-  const usesSasl = (reach.security?.sasl ?? null) !== null;
+  const usesSasl = (connectOptions.security?.sasl ?? null) !== null;
   if (!usesSasl && !checked.some(({ setting }) => authenticatesClients(setting)))
     return { enabled: unchecked.length === 0 ? false : null, bypasses: [], unchecked };
   const bypasses = checked.flatMap(({ id, setting }) =>
@@ -48,8 +48,8 @@ export async function checkAuthentication(
  * Returns null if the user lacks permission, for other Kafka implementations, whose nodes authenticate differently, and
  * for Kontiki before 0.4.0, which does not report per-listener `ssl.client.auth`.
  */
-async function readSettings(reach: ConnectOptions, { id, host, port }: Broker): Promise<ConfigValues | null> {
-  const client = await KafkaClient.connect(reach, [{ host, port }], CONNECT_MS);
+async function readSettings(connectOptions: ConnectOptions, { id, host, port }: Broker): Promise<ConfigValues | null> {
+  const client = await KafkaClient.connect(connectOptions, [{ host, port }], CONNECT_MS);
   try {
     if (!canDescribeConfigs(client) || !(await client.may("describe-configs"))) return null;
     const [{ configs }] = await describeConfigs(client, "broker", [String(id)]);

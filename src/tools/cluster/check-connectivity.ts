@@ -54,11 +54,11 @@ export async function check(client: KafkaClient, { requireAuth = false, withBuck
     Promise.all(
       advertised.map((one) =>
         probeListener(
-          client.reach,
+          client.connectOptions,
           one,
           { id: one.id, clusterId },
           PROBE_TIMEOUT_MS,
-          approachOf(client.reach, one.host),
+          approachOf(client.connectOptions, one.host),
         ),
       ),
     ),
@@ -74,10 +74,10 @@ export async function check(client: KafkaClient, { requireAuth = false, withBuck
   });
   const wrong = results.filter((one) => one.advice !== null);
   const authentication = await checkAuthentication(
-    client.reach,
+    client.connectOptions,
     results.map((one) => ({ ...one, isReachable: one.advice === null })),
   );
-  const showsAuthentication = requireAuth || (authentication.enabled ?? client.reach.security !== undefined);
+  const showsAuthentication = requireAuth || (authentication.enabled ?? client.connectOptions.security !== undefined);
   const isKontiki = client.broker.greeting.state !== null;
   const bucket = withBucket && isKontiki && wrong.length === 0 ? await withConnections(client, checkBucket) : null;
   const healthy =

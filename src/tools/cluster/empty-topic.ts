@@ -81,7 +81,11 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
   if (policy.includes("compact") && !policy.includes("delete")) throw compacted(name);
   const { before } = choice;
   const isTime = before !== null && typeof before !== "number";
-  const sinceMs = !isTime ? null : "agoMs" in before ? client.reach.clock.wallMs() - before.agoMs : before.sinceMs;
+  const sinceMs = !isTime
+    ? null
+    : "agoMs" in before
+      ? client.connectOptions.clock.wallMs() - before.agoMs
+      : before.sinceMs;
   const partitions = await withClusterClient(client, (cluster) =>
     retryFor(cluster.clock, SHORT, () => cutsOf(cluster, name, chosen, { offset: isTime ? null : before, sinceMs })),
   );

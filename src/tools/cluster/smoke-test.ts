@@ -91,7 +91,7 @@ function versions({ broker }: KafkaClient): string {
 }
 
 async function quorumInStep(client: KafkaClient): Promise<string> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   for (const untilMs = clock.nowMs() + QUORUM_MS; ; await clock.sleep(RETRY_MS)) {
     const response = await askQuorum(client);
     if (response.kind === "undescribed") return response.why;
@@ -105,7 +105,7 @@ async function quorumInStep(client: KafkaClient): Promise<string> {
 /** Returns a topic name that includes a new producer id, so that two tests never use the same topic. */
 async function freshName(client: KafkaClient): Promise<string> {
   const { id } = await initProducerId(client, "cannot get a producer id from the controller");
-  return `${PREFIX}${new Date(client.reach.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}`;
+  return `${PREFIX}${new Date(client.connectOptions.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}`;
 }
 
 /** Returns one key that hashes to each partition, in partition order. */
@@ -145,7 +145,7 @@ async function readBack(
 
 /** Deletes the topics that interrupted tests left behind. */
 async function deleteLeftBehind(client: KafkaClient): Promise<string> {
-  const nowMs = client.reach.clock.wallMs();
+  const nowMs = client.connectOptions.clock.wallMs();
   const old = (await visibleTopics(client)).filter((name) => isLeftBehind(name, nowMs));
   for (const name of old) {
     try {

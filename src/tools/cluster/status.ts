@@ -60,7 +60,7 @@ export async function status(
       ? outsideCluster(client, state)
       : withClusterClient(client, (cluster) => readStatus(cluster, options));
   };
-  return (await readBack(client.reach.clock, SETTLING, read, ({ mayPass }) => !mayPass)).state.result;
+  return (await readBack(client.connectOptions.clock, SETTLING, read, ({ mayPass }) => !mayPass)).state.result;
 }
 
 export type StatusReport = Awaited<ReturnType<typeof readStatus>>["result"]["data"];

@@ -57,7 +57,7 @@ export async function runningBrokers(
   client: KafkaClient,
   ids: readonly number[],
 ): Promise<ReadonlyMap<number, boolean | null>> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const found = new Map<number, boolean | null>(ids.map((id) => [id, null]));
   const open = () => ids.filter((id) => found.get(id) === null);
   try {
@@ -87,7 +87,7 @@ const termOf = ({ quorum }: LivenessSnapshot): number | string =>
 async function takeSnapshot(client: KafkaClient): Promise<LivenessSnapshot> {
   const { brokers } = await client.metadata([]);
   const quorum = await askQuorum(client);
-  return { atMs: client.reach.clock.nowMs(), listed: new Set(brokers.map((one) => one.nodeId)), quorum };
+  return { atMs: client.connectOptions.clock.nowMs(), listed: new Set(brokers.map((one) => one.nodeId)), quorum };
 }
 
 const SESSION = "broker.session.timeout.ms";

@@ -94,7 +94,7 @@ export async function overview(
 async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<Overview> {
   const sentence = unhealthyText([outsideProblem(state, await askQuorum(client))]);
   return {
-    atMs: client.reach.clock.wallMs(),
+    atMs: client.connectOptions.clock.wallMs(),
     nextMs: OUTSIDE_POLL_MS,
     gaps: ["this broker has not received the cluster metadata yet"],
     clusterId: "",

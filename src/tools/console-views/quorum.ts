@@ -18,7 +18,7 @@ const NOT_ALLOWED = "The quorum is shown only to users with the DESCRIBE permiss
 const OLDER_BUILD = "The queried broker runs a build that does not report terms and votes.";
 
 export async function quorumView(client: KafkaClient): Promise<QuorumView> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const nothing = (why: string): QuorumView => ({ atMs: clock.wallMs(), moment: null, lanes: [], notes: [why] });
   if (!(await client.may("describe"))) return nothing(NOT_ALLOWED);
   const { brokers } = await client.metadata([]);
@@ -50,8 +50,8 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
   return { atMs: clock.wallMs(), moment, lanes, notes };
 }
 
-async function askOther({ reach }: KafkaClient, address: Address): Promise<BrokerReport | null> {
-  const broker = await nullOnError(KafkaClient.connect(reach, [address], BROKER_MS));
+async function askOther({ connectOptions }: KafkaClient, address: Address): Promise<BrokerReport | null> {
+  const broker = await nullOnError(KafkaClient.connect(connectOptions, [address], BROKER_MS));
   return broker === null
     ? null
     : nullOnError(describeCoordination(broker, { asksCoordinator: false })).finally(() => broker.close());

@@ -71,7 +71,7 @@ export async function recordsStep(
   const from = typed("from", query.from, startAt) ?? "latest";
   return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
     const schemas = newSchemas();
-    const { matches, where } = stepFilter(query, schemas, client.reach.clock);
+    const { matches, where } = stepFilter(query, schemas, client.connectOptions.clock);
     const cursor = options.cursor === null ? null : readCursor(options.cursor, reader.leaders.topicId);
     const direction = cursor?.direction ?? (from === "latest" ? "older" : "newer");
     const extents = await offsetRangesOf(reader, partitions);
@@ -96,7 +96,7 @@ export async function recordsStep(
     const held = await heldNotes(reader, extents);
     return {
       direction,
-      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.reach.clock),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.connectOptions.clock),
       next: left === 0 ? null : cursorText(movedTo(reader, direction, cursor, reached)),
       back: cursorText(turned(movedTo(reader, direction, cursor, positions))),
       searched: scans.reduce((sum, { begin, position }) => sum + Math.abs(position.at - begin.at), 0),
@@ -124,8 +124,8 @@ export async function newRecords(
 ): Promise<NewRecords> {
   return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
     const schemas = newSchemas();
-    const { matches, where } = stepFilter(query, schemas, client.reach.clock);
-    const { clock } = client.reach;
+    const { matches, where } = stepFilter(query, schemas, client.connectOptions.clock);
+    const { clock } = client.connectOptions;
     const cursor = readCursor(options.cursor, reader.leaders.topicId);
     const pollMs = Math.max(POLL_MS, partitions.length);
     for (const untilMs = clock.nowMs() + options.waitMs; clock.nowMs() < untilMs; await clock.sleep(pollMs)) {
@@ -150,7 +150,7 @@ export async function newRecords(
     // Report open transactions only for partitions whose last stable offset has not advanced.
     const still = [...extents].filter(([partition, { end }]) => end === cursor.positions[partition]?.at);
     return {
-      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.reach.clock),
+      records: await shownRecords(hits, IN_LIST, newSchemas(), query.fields, client.connectOptions.clock),
       next: cursorText(movedTo(reader, "newer", cursor, new Map(read.map((one) => [one.partition, one.begin])))),
       skipped: read.reduce((sum, { position, stop }) => sum + position.at - stop, 0),
       ...(where && { filter: where.report }),
@@ -200,12 +200,12 @@ async function withReader<T>(
   const one = typed("partition", query.partition, (text) => wholeNumber(text, [0, INT32_MAX]));
   await initCodecs();
   const leaders = new TopicLeaders(client, query.topic, "Fetch");
-  const { reach, address, timeoutMs } = client;
+  const { connectOptions, address, timeoutMs } = client;
   // The registry lazily opens a separate connection, so that no fetch queues behind a timed-out registry request.
-  const registry = new ClusterClient({ reach, addresses: [address], timeoutMs });
+  const registry = new ClusterClient({ connectOptions, addresses: [address], timeoutMs });
   const newSchemas = () =>
     codecs !== undefined && hasRegistry(client)
-      ? new BoundedSchemaDecoder(clusterTransport(registry), reach.clock, codecs, query.topic)
+      ? new BoundedSchemaDecoder(clusterTransport(registry), connectOptions.clock, codecs, query.topic)
       : null;
   try {
     await leaders.refresh();

@@ -21,7 +21,7 @@ import { matcher, pageOf } from "./paging.js";
 const ROWS_BUDGET = { ms: 2_000, bytes: 16 << 20 };
 
 export async function subjectsView(client: KafkaClient, query: ListQuery<"name">): Promise<SubjectsView> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const subjects = await withRegistry(client, async (registry) => {
     const page = pageOf((await registry.subjects()).filter(matcher(query)), (name) => name, query);
     const untilMs = clock.nowMs() + ROWS_BUDGET.ms;

@@ -86,7 +86,7 @@ export async function copy(
   const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
   const { replicas = null, checkIntervalMs = CHECK_INTERVAL_MS } = options;
   const selection = new TopicSelection(options.topics, options.exclude);
-  const { clock } = clients.target.reach;
+  const { clock } = clients.target.connectOptions;
   const [source, target] = [clusterOf(clients.source, "source"), clusterOf(clients.target, "target")];
   const { warn } = line;
   const sides = { source, target, skipMissing, warn };

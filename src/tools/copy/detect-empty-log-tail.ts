@@ -31,7 +31,7 @@ export async function emptyTailEnd(
   const [{ configs: settings }] = await describeConfigs(leader, "topic", [partitionRef.topic]);
   if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))
     return null;
-  const { clock } = leader.reach;
+  const { clock } = leader.connectOptions;
   const probe = async (at: number) => {
     const beganMs = clock.nowMs();
     const { errorCode, records, highWatermark } = await fetchStored(leader, partitionRef, { offset: at, maxBytes: 1 });

@@ -53,7 +53,7 @@ export async function fetchCommitted(
     rackId: "",
   });
   if (response.errorCode !== 0) throw errorOf("cannot fetch", response);
-  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
+  if (response.throttleTimeMs > 0) await client.connectOptions.clock.sleep(response.throttleTimeMs);
   const names = new Map(topics.map(({ topic, topicId }) => [topicId, topic]));
   return new Map(
     response.responses.flatMap(({ topic, topicId, partitions }) =>
@@ -76,7 +76,7 @@ export async function fetchStored(
   const request = { ...waitOf(0), maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
   const response = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
   if (response.errorCode !== 0) throw errorOf("cannot fetch", response);
-  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
+  if (response.throttleTimeMs > 0) await client.connectOptions.clock.sleep(response.throttleTimeMs);
   const found = response.responses[0]?.partitions[0];
   if (found === undefined)
     throw new Retriable(`the fetch from ${partitionKey({ topic, partition })} was throttled by a quota`);
@@ -150,7 +150,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
   });
   if (response === null) throw new AppendDisconnected("a broker has closed the connection");
   if (response.errorCode !== 0) throw rejectionOf("cannot copy", response);
-  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
+  if (response.throttleTimeMs > 0) await client.connectOptions.clock.sleep(response.throttleTimeMs);
   return sent.map((where, i) => {
     const one = response.partitions[i];
     if (one === undefined) return new UserError(`the response lacks ${partitionKey(where)}`).inCluster("target");

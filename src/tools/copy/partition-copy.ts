@@ -136,7 +136,7 @@ export class PartitionCopy {
         (await listTopicOffsets(leader, this.topic, [this.partition], ms)).get(this.partition);
       const [dated = -1, kept = 0] = [
         await firstSince(0),
-        await firstSince(leader.reach.clock.wallMs() - sourceRetention.ms),
+        await firstSince(leader.connectOptions.clock.wallMs() - sourceRetention.ms),
       ];
       // ListOffsets never finds records without a timestamp.
       return dated >= 0 && dated < start && (kept < 0 || kept >= start);

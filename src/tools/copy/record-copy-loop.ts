@@ -68,7 +68,7 @@ export class RecordCopyLoop {
     readonly scope: TrackedTopics,
     readonly options: RecordsOptions,
   ) {
-    this.#clock = sides.target.first.reach.clock;
+    this.#clock = sides.target.first.connectOptions.clock;
     this.#gate = new DiskSpaceGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
     this.#limits = new SizeLimits(sides);
   }

@@ -34,7 +34,8 @@ export async function listLetters(
   if (total === 0)
     return { text: `no dead letters of group ${group} ${all ? "are" : "are pending"} in ${topic}`, data };
   const read =
-    registry && (await (await import("./decode-with-schemas.js")).decodeLetters(registry, client.reach.clock, data));
+    registry &&
+    (await (await import("./decode-with-schemas.js")).decodeLetters(registry, client.connectOptions.clock, data));
   const head = [
     "TIME",
     "TOPIC",

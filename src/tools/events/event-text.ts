@@ -8,7 +8,7 @@ import type {
   LeaderLossCause,
   NodeEvent,
   PartitionEvent,
-  Reach,
+  Reachability,
   ReplicaCause,
 } from "../../platform/base/cluster-event-types.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -50,7 +50,7 @@ const LEADER_LOSSES: { readonly [cause: string]: string } = {
   "newer-term": "another election has begun",
 } satisfies { readonly [cause in LeaderLossCause]: string };
 
-const NO_RESPONSE_REASONS: { readonly [reach in Exclude<Reach, "answered">]: string } = {
+const NO_RESPONSE_REASONS: { readonly [reach in Exclude<Reachability, "answered">]: string } = {
   refused: "connection refused, so its process is not running",
   silent:
     "its inter-node port accepted the connection but the request timed out, so the node is frozen or overloaded, or the network is congested or broken",

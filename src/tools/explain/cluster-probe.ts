@@ -42,7 +42,7 @@ export class ClusterProbe {
   static async open(first: KafkaClient, options: ExplainOptions = {}): Promise<ClusterProbe> {
     const [listed, maySeeCluster] = await Promise.all([brokersOf(first), first.may("describe")]);
     const probes = await Promise.all(
-      listed.map(async (one): Promise<Probe> => ({ ...one, ...(await probe(first.reach, one)) })),
+      listed.map(async (one): Promise<Probe> => ({ ...one, ...(await probe(first.connectOptions, one)) })),
     );
     const { state } = first.broker.greeting;
     const given: Probe = { id: state?.nodeId ?? -1, address: first.address, isFenced: false, reach: "answered", state };
@@ -112,15 +112,18 @@ async function brokersOf(client: KafkaClient): Promise<readonly ListedBroker[]> 
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port }, isFenced: false }));
 }
 
-async function probe(reach: ConnectOptions, { id, address }: ListedBroker): Promise<Pick<Probe, "reach" | "state">> {
-  const begunMs = reach.clock.nowMs();
-  const client = await nullOnError(KafkaClient.connect(reach, [address], PROBE_MS));
+async function probe(
+  connectOptions: ConnectOptions,
+  { id, address }: ListedBroker,
+): Promise<Pick<Probe, "reach" | "state">> {
+  const begunMs = connectOptions.clock.nowMs();
+  const client = await nullOnError(KafkaClient.connect(connectOptions, [address], PROBE_MS));
   client?.close();
   const state = client?.broker.greeting.state ?? null;
   if (client !== null)
     return (state?.nodeId ?? id) === id ? { reach: "answered", state } : { reach: "unreachable", state: null };
-  const hasTimedOut = reach.clock.nowMs() - begunMs >= PROBE_MS * 0.9;
-  const port = await knock(reach, address);
+  const hasTimedOut = connectOptions.clock.nowMs() - begunMs >= PROBE_MS * 0.9;
+  const port = await knock(connectOptions, address);
   // A proxy in front of a dead broker also accepts the connection, but closes it immediately.
   return { reach: port === "silent" && !hasTimedOut ? "unreachable" : port, state };
 }

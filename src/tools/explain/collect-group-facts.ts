@@ -46,7 +46,7 @@ export interface GroupOptions {
 
 /** @throws UnknownGroup, or UserError if the user may not describe the group */
 export async function groupFacts(probe: ClusterProbe, group: string, options: GroupOptions): Promise<GroupFacts> {
-  const asked = retryFor(probe.first.reach.clock, RETRY, () => fromCoordinator(probe, group)).catch(
+  const asked = retryFor(probe.first.connectOptions.clock, RETRY, () => fromCoordinator(probe, group)).catch(
     (error: unknown) => {
       if (error instanceof Retriable) return error;
       throw error;
@@ -99,7 +99,7 @@ export async function groupFacts(probe: ClusterProbe, group: string, options: Gr
     .slice(0, EVENT_TOPICS_MAX)
     .map((topic) => ({ topic }));
   const hasRates = history?.members.some(({ recordsPerSecond }) => recordsPerSecond !== null) === true;
-  const nowMs = history?.nowMs ?? probe.first.reach.clock.wallMs();
+  const nowMs = history?.nowMs ?? probe.first.connectOptions.clock.wallMs();
   const joinedMs = history?.members.reduce((first, { sinceMs }) => Math.min(first, sinceMs), nowMs) ?? null;
   const [inspected, read] = await Promise.all([
     inspect(probe, { metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
@@ -224,7 +224,7 @@ async function growthOf(
   partitions: readonly LocatedPartition[],
 ): Promise<ReadonlyMap<string, number>> {
   const before = await listKnownOffsets(leader, partitions, "latest");
-  await leader.reach.clock.sleep(WATCH_MS);
+  await leader.connectOptions.clock.sleep(WATCH_MS);
   const after = await listKnownOffsets(leader, partitions, "latest");
   return new Map([...after].map(([key, end]) => [key, ((end - (before.get(key) ?? end)) * 1_000) / WATCH_MS]));
 }

@@ -107,7 +107,7 @@ export async function inspect(
   const events = views.flatMap((view, i) => view.events.filter((one) => i === 0 || "topics" in one));
   return {
     cluster: {
-      nowMs: views[0]?.nowMs ?? probe.first.reach.clock.wallMs(),
+      nowMs: views[0]?.nowMs ?? probe.first.connectOptions.clock.wallMs(),
       brokers: new Map(brokers.map((one) => [one.id, one])),
       noQuorum,
       replication,

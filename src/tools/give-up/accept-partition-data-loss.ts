@@ -38,7 +38,7 @@ export async function giveUp(
   partitions: readonly TopicPartition[],
   { firstOffset, ask }: GiveUpOptions,
 ): Promise<CommandResult> {
-  const longTimeoutClient = await KafkaClient.connect(client.reach, [client.address], REQUEST_MS);
+  const longTimeoutClient = await KafkaClient.connect(client.connectOptions, [client.address], REQUEST_MS);
   return withConnections(longTimeoutClient, async (connections) => {
     const all = await factsOf(client, connections, partitions);
     const plans = all.map((facts) => planGiveUp(facts, firstOffset));
@@ -70,7 +70,7 @@ export async function giveUp(
 function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Promise<Plan>) {
   const lossOf = ({ keep, lostFrom, damaged: corrupt, replicas }: Plan) =>
     JSON.stringify([keep, lostFrom, corrupt, replicas]);
-  return retryFor(broker.reach.clock, SETTLING, async () => {
+  return retryFor(broker.connectOptions.clock, SETTLING, async () => {
     try {
       const now = await replan();
       if (lossOf(now) === lossOf(confirmed)) return await carryOut(broker, now);

@@ -141,7 +141,7 @@ async function planned(
     return { topic, partitions: ones.map((one) => one.partition) };
   });
   const choices = topics.length > 0 && !("wanted" in goal) ? topics : own;
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const found = new Map<TopicChoice, ReadonlyMap<number, Bounds>>();
   const findBounds = async (sinceMs: number | null) => {
     for (const choice of choices) {

@@ -52,7 +52,7 @@ export async function consumeTest(bench: Bench, ranges: ReadonlyMap<number, Rang
   return {
     run({ forMs, records }, tally) {
       consumer.rewind(); // the warm-up may have consumed the whole topic in one fetch
-      const untilMs = bench.leaders.reach.clock.nowMs() + forMs;
+      const untilMs = bench.leaders.connectOptions.clock.nowMs() + forMs;
       return consumer.run({
         tally,
         isStopped: bench.isStopped,
@@ -74,7 +74,7 @@ export async function consumeTest(bench: Bench, ranges: ReadonlyMap<number, Rang
  */
 export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Range>): Promise<Test> {
   const { leaders, options, isStopped } = bench;
-  const { clock, random } = leaders.reach;
+  const { clock, random } = leaders.connectOptions;
   const { links, batches, scheduleOf } = await producerOf(bench);
   const tails = new Map([...ranges].map(([partition, { end }]) => [partition, { start: end, end: Infinity }]));
   const consumer = new Consumer(leaders, options.connections, tails);
@@ -138,14 +138,18 @@ export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Ran
 
 async function producerOf({ leaders, options }: Bench) {
   const links = new LeaderConnections(leaders, options);
-  const batches = new PrebuiltBatches(leaders.reach, options);
+  const batches = new PrebuiltBatches(leaders.connectOptions, options);
   await links.open();
   const shape = {
     partitions: leaders.count,
     recordBytes: options.size + RECORD_OVERHEAD_BYTES,
     batchRecords: batches.maxRecords,
   };
-  return { links, batches, scheduleOf: (phase: Phase) => new SendSchedule(phase, shape, leaders.reach.clock.nowMs()) };
+  return {
+    links,
+    batches,
+    scheduleOf: (phase: Phase) => new SendSchedule(phase, shape, leaders.connectOptions.clock.nowMs()),
+  };
 }
 
 function arrived(tally: Counters, slice: Slice, batch: Uint8Array, nowMs: number): void {

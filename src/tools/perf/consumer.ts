@@ -47,8 +47,8 @@ export class Consumer {
 
   /** @param ranges the offsets to read from each partition. An end of Infinity follows new records. */
   constructor(leaders: Leaders, connections: number, ranges: ReadonlyMap<number, Range>) {
-    const reach = { ...leaders.reach, memory: this.#memory };
-    this.links = new LeaderConnections(leaders, { connections, inFlight: 1 }, reach);
+    const connectOptions = { ...leaders.connectOptions, memory: this.#memory };
+    this.links = new LeaderConnections(leaders, { connections, inFlight: 1 }, connectOptions);
     this.#cursors = new Map(
       [...ranges].map(([partition, { start, end }]) => [
         partition,
@@ -64,7 +64,7 @@ export class Consumer {
 
   /** @throws UserError */
   run(of: Consumption): Promise<Ending> {
-    const pump: ClientLoop = new ClientLoop(this.links.reach.clock, (nowMs) => this.#step(pump, of, nowMs));
+    const pump: ClientLoop = new ClientLoop(this.links.connectOptions.clock, (nowMs) => this.#step(pump, of, nowMs));
     return pump.done;
   }
 
@@ -96,7 +96,7 @@ export class Consumer {
 
   #fetch(pump: ClientLoop, of: Consumption, link: LeaderConnection, cursors: readonly Cursor[]): void {
     const { links } = this;
-    const { clock } = links.reach;
+    const { clock } = links.connectOptions;
     const { topic, topicId } = links.leaders;
     const sentMs = clock.nowMs();
     const partitions = cursors.map(({ partition, offset }) => ({
@@ -132,7 +132,7 @@ export class Consumer {
   }
 
   #onResponse(of: Consumption, response: FetchResponse, asked: readonly Cursor[], sentMs: number): void {
-    const nowMs = this.links.reach.clock.nowMs();
+    const nowMs = this.links.connectOptions.clock.nowMs();
     if (response.errorCode !== 0) for (const cursor of asked) this.#onError(of, cursor, response, nowMs);
     let filled: Uint8Array | null = null;
     for (const one of response.responses[0]?.partitions ?? []) {

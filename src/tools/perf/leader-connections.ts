@@ -30,7 +30,7 @@ export class LeaderConnections {
   constructor(
     readonly leaders: Leaders,
     readonly limits: { readonly connections: number; readonly inFlight: number },
-    readonly reach: ConnectOptions = leaders.reach,
+    readonly connectOptions: ConnectOptions = leaders.connectOptions,
   ) {}
 
   /** Opens the connections before a test, so that handshakes are not measured. */
@@ -88,7 +88,7 @@ export class LeaderConnections {
     { partitions, tally }: { readonly partitions: readonly number[]; readonly tally: Counters },
     request: Promise<T>,
   ): Promise<T> {
-    const { clock } = this.reach;
+    const { clock } = this.connectOptions;
     link.inFlight.push({ sentMs: clock.nowMs(), partitions });
     try {
       const response = await request;
@@ -139,12 +139,12 @@ export class LeaderConnections {
     if (address === undefined) return;
     this.#dialAtMs.set(broker, Infinity);
     const dial = async () => {
-      const client = await nullOnError(KafkaClient.connect(this.reach, [address], GIVE_UP_MS), Retriable);
+      const client = await nullOnError(KafkaClient.connect(this.connectOptions, [address], GIVE_UP_MS), Retriable);
       if (client === null || this.#isClosed) return client?.close();
       const others = (this.#open.get(broker) ?? []).filter((link) => !link.client.ended);
       this.#open.set(broker, [...others, { client, inFlight: [], quietUntilMs: 0 }]);
     };
     await Promise.all(Array.from({ length: this.#lacking(broker) }, dial));
-    if (!this.#isClosed) this.#dialAtMs.set(broker, this.reach.clock.nowMs() + RETRY_MS);
+    if (!this.#isClosed) this.#dialAtMs.set(broker, this.connectOptions.clock.nowMs() + RETRY_MS);
   }
 }

@@ -41,12 +41,12 @@ export class Leaders {
     readonly first: KafkaClient,
     readonly topic: string,
   ) {
-    const bootstrap = { reach: first.reach, addresses: [first.address], timeoutMs: METADATA_MS };
+    const bootstrap = { connectOptions: first.connectOptions, addresses: [first.address], timeoutMs: METADATA_MS };
     this.cluster = new ClusterClient(bootstrap, { requestMs: OFFSETS_MS });
   }
 
-  get reach(): ConnectOptions {
-    return this.first.reach;
+  get connectOptions(): ConnectOptions {
+    return this.first.connectOptions;
   }
 
   get topicId(): Uuid {
@@ -63,7 +63,7 @@ export class Leaders {
 
   /** Starts a rate-limited metadata refresh, because a leader may have changed. */
   invalidate(): void {
-    const { clock } = this.reach;
+    const { clock } = this.connectOptions;
     if (this.#isClosed || clock.nowMs() < this.#nextMs) return;
     this.#nextMs = Infinity;
     nullOnError(this.#refresh(), Retriable).then(
@@ -83,7 +83,7 @@ export class Leaders {
       return new Map(found.flat());
     };
     const retryPolicy = { forMs: READY_MS, everyMs: REFRESH_EVERY_MS };
-    return retryFor(this.reach.clock, retryPolicy, attempt, isStopped).catch((error: unknown) => {
+    return retryFor(this.connectOptions.clock, retryPolicy, attempt, isStopped).catch((error: unknown) => {
       if (!(error instanceof Retriable)) throw error;
       throw new UserError(`topic ${this.topic} was not ready within ${READY_MS / 1_000} s: ${error.message}`);
     });

@@ -85,7 +85,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
 
 /** Measures the minimum round-trip time over several small requests. */
 async function roundTrip(client: KafkaClient): Promise<number> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   let minMs = Infinity;
   for (let i = 0; i < PINGS; i++) {
     const sentMs = clock.nowMs();
@@ -125,7 +125,7 @@ class Run {
 
   async #test(name: TestName, { warmUp, measured }: TestPlan, test: Test): Promise<void> {
     const { leaders, options, isStopped } = this.bench;
-    const { clock } = leaders.reach;
+    const { clock } = leaders.connectOptions;
     try {
       if (warmUp.records > 0) await this.#phase(`${name}: warming up`, test, warmUp, new Counters());
       if (isStopped()) return;
@@ -148,7 +148,7 @@ class Run {
   }
 
   async #phase(title: string, test: Test, phase: Phase, tally: Counters): Promise<Ending> {
-    const { clock } = this.bench.leaders.reach;
+    const { clock } = this.bench.leaders.connectOptions;
     const beganMs = clock.nowMs();
     const show = () => {
       if (!this.bench.isStopped()) this.around.line.show(() => progressText(title, tally, clock.nowMs() - beganMs));

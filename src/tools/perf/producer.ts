@@ -54,7 +54,7 @@ class Producer {
 
   constructor(readonly of: Production) {
     this.#progressMs = of.schedule.beganMs;
-    this.pump = new ClientLoop(of.links.reach.clock, (nowMs) => this.#step(nowMs));
+    this.pump = new ClientLoop(of.links.connectOptions.clock, (nowMs) => this.#step(nowMs));
   }
 
   #step(nowMs: number): number | Ending {
@@ -145,7 +145,7 @@ class Producer {
 
   #onResponse(batches: readonly Batch[], { responses }: Outcome): void {
     const { links, tally } = this.of;
-    const nowMs = links.reach.clock.nowMs();
+    const nowMs = links.connectOptions.clock.nowMs();
     const results = new Map(responses?.[0]?.partitionResponses.map((one) => [one.index, one]));
     for (const batch of batches) {
       const result = results.get(batch.slice.partition) ?? { errorCode: responses === null ? 0 : -1 };
@@ -163,7 +163,7 @@ class Producer {
   #retry(batch: Batch): void {
     const again = this.#again.get(batch.slice.partition) ?? { batches: [], atMs: 0 };
     again.batches.push(batch);
-    again.atMs = this.of.links.reach.clock.nowMs() + RETRY_MS;
+    again.atMs = this.of.links.connectOptions.clock.nowMs() + RETRY_MS;
     this.#again.set(batch.slice.partition, again);
   }
 }

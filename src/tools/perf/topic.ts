@@ -40,7 +40,7 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
   const writes = tests.some((one) => one !== "consume");
   if (named === undefined || (isMissing && writes))
     return {
-      name: named ?? `kontiki-perf-${toHex(client.reach.random.bytes(4))}`,
+      name: named ?? `kontiki-perf-${toHex(client.connectOptions.random.bytes(4))}`,
       isOwn: true,
       partitions: options.partitions ?? Math.min(PARTITIONS.max, PARTITIONS.perBroker * brokers.length),
       replicas: options.replicas ?? Math.min(REPLICAS, brokers.length),
@@ -87,7 +87,11 @@ export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null
     if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return;
     throw errorOf(`cannot delete topic ${topic}`, result, permissionFor(broker, "DeleteTopics", topic));
   };
-  const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE_MS };
+  const bootstrap = {
+    connectOptions: leaders.connectOptions,
+    addresses: [leaders.first.address],
+    timeoutMs: REMOVE_MS,
+  };
   const cluster = new ClusterClient(bootstrap, { known: [...leaders.cluster.metadata.brokers.values()] });
   try {
     await cluster.anyBroker(deleteOnce, REMOVE_MS).finally(() => cluster.close());

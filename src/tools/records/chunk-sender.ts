@@ -109,9 +109,10 @@ export class ChunkSender {
   /** Reports a persistent error while retrying, because the user may be waiting. */
   #noteFault({ message: whole, fault }: UserError, lastedMs: number): void {
     const lastAttempt = fault?.code === "no-broker" ? fault.attempts.at(-1) : undefined;
-    const { reach, aim } = this.#producer.route.cluster;
-    const message = lastAttempt === undefined ? whole : (reach.wording ?? faultText)(lastAttempt, aim);
-    if (lastedMs < NOTE_MS || lastedMs >= GIVE_UP_MS || !this.#retryNotes.admit(message, reach.clock.nowMs())) return;
+    const { connectOptions, aim } = this.#producer.route.cluster;
+    const message = lastAttempt === undefined ? whole : (connectOptions.wording ?? faultText)(lastAttempt, aim);
+    if (lastedMs < NOTE_MS || lastedMs >= GIVE_UP_MS || !this.#retryNotes.admit(message, connectOptions.clock.nowMs()))
+      return;
     this.context.note(`${message}: trying again for ${Math.ceil((GIVE_UP_MS - lastedMs) / 1000)} s`);
   }
 }

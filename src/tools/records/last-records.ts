@@ -44,7 +44,7 @@ export async function lastOfPartition<T>(
 }
 
 async function* readRange(leader: KafkaClient, range: FetchRange, committed: boolean) {
-  const { clock } = leader.reach;
+  const { clock } = leader.connectOptions;
   for (let [from, movedMs] = [range.from, clock.nowMs()]; from < range.end;) {
     const [fetched] = await fetchRecords(leader, [{ ...range, from }], committed);
     if (fetched === undefined || fetched.error === "out-of-range")

@@ -71,7 +71,7 @@ export async function produce(
       const text = asUtf8Lines(untilStopped(readAhead(source), stopping), onNote);
       return linesOf(options.format === "json" ? asJsonLines(text, () => (tally.noun = "object")) : text, lineMaxBytes);
     };
-    const { clock } = client.reach;
+    const { clock } = client.connectOptions;
     const check = new InputValidator(options, target);
     const resume = new ResumePoint();
     const reread = options.format === "json" ? options.reread : undefined;

@@ -34,31 +34,33 @@ export function presenceOf(ends: readonly DialEnd[]): Presence {
 
 /** Polls for `LASTS_MS` before reporting that the cluster is absent or down. */
 export async function lastingPresence(
-  reach: ConnectOptions,
+  connectOptions: ConnectOptions,
   addresses: readonly Address[],
   pods?: PodAddresses,
 ): Promise<Presence> {
-  const { clock } = reach;
+  const { clock } = connectOptions;
   for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(POLL_MS)) {
-    let presence = presenceOf(await dialAll(reach, addresses));
+    let presence = presenceOf(await dialAll(connectOptions, addresses));
     // A proxy connects to only one address of a shared name, so each broker is probed under its own name too.
-    if (presence === "there" && pods !== undefined && (await removesNoNode(reach, pods)))
-      presence = (await dialThroughProxy(reach, [...addresses, ...pods.brokers])).every(isAbsent) ? "down" : "there";
+    if (presence === "there" && pods !== undefined && (await removesNoNode(connectOptions, pods)))
+      presence = (await dialThroughProxy(connectOptions, [...addresses, ...pods.brokers])).every(isAbsent)
+        ? "down"
+        : "there";
     if (presence === "there" || clock.nowMs() >= untilMs) return presence;
   }
 }
 
 /** Whether fewer than a majority of the voters are running, continuously for `LASTS_MS`. */
 export async function isQuorumDown(
-  reach: ConnectOptions,
+  connectOptions: ConnectOptions,
   voters: readonly Address[],
   pods?: PodAddresses,
 ): Promise<boolean> {
   if (voters.length === 0) return false;
-  const { clock } = reach;
+  const { clock } = connectOptions;
   for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(POLL_MS)) {
-    const dial = pods !== undefined && (await removesNoNode(reach, pods)) ? dialThroughProxy : dialAll;
-    const ends = await dial(reach, voters);
+    const dial = pods !== undefined && (await removesNoNode(connectOptions, pods)) ? dialThroughProxy : dialAll;
+    const ends = await dial(connectOptions, voters);
     if (majorityMayRun({ count: voters.length, absent: ends.filter(isAbsent).length })) return false;
     if (clock.nowMs() >= untilMs) return true;
   }
@@ -68,8 +70,8 @@ function dialAll({ network }: ConnectOptions, addresses: readonly Address[]): Pr
   return Promise.all(addresses.map((address) => dialOnce(network, address, DIAL_MS)));
 }
 
-async function removesNoNode(reach: ConnectOptions, { removed }: PodAddresses): Promise<boolean> {
-  return (await dialAll(reach, removed)).every((end) => end === "nameless");
+async function removesNoNode(connectOptions: ConnectOptions, { removed }: PodAddresses): Promise<boolean> {
+  return (await dialAll(connectOptions, removed)).every((end) => end === "nameless");
 }
 
 /**

@@ -61,14 +61,14 @@ export class CredentialsMissing extends Retriable {}
 
 /** @param at the brokers' addresses, or one DNS name for all of them */
 export async function scale(
-  reach: ConnectOptions,
+  connectOptions: ConnectOptions,
   connect: () => Promise<KafkaClient>,
   at: readonly Address[],
   when: "before" | "after",
   options: ScaleOptions,
 ): Promise<CommandResult> {
   const where = at.map(({ host }) => host).join(", ");
-  const presence = when === "before" ? await lastingPresence(reach, at, options.pods) : "there";
+  const presence = when === "before" ? await lastingPresence(connectOptions, at, options.pods) : "there";
   if (presence === "absent") return { text: `${where} does not exist yet: nothing to do`, data: { presence } };
   if (presence === "down") {
     options.note(STUCK_POD);
@@ -89,14 +89,14 @@ export async function scale(
   if (when === "before" && options.isSameRevision === true) {
     // A plain `kubectl apply` runs this command concurrently with the change, so the revision already matches even
     // though nodes are being removed.
-    const found = run(new Deadline(reach, { ...options, waitMs: SAME_REVISION_MS }), async (cluster) => [
+    const found = run(new Deadline(connectOptions, { ...options, waitMs: SAME_REVISION_MS }), async (cluster) => [
       ...leavingBrokers(await cluster.anyBroker(brokersNow), options),
       ...(await cluster.anyBroker(votersNow)).filter((id) => !options.voters.includes(id)),
     ]);
     const leaving = (await nullOnError(found)) ?? []; // without a response, assume that no node is leaving
     if (leaving.length === 0) return { text: "this change affects no node: nothing to do", data: { unchanged: true } };
   }
-  const deadline = new Deadline(reach, options);
+  const deadline = new Deadline(connectOptions, options);
   return run(deadline, (cluster) => (when === "before" ? before : after)(cluster, options, deadline));
 }
 
@@ -229,12 +229,12 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
         );
       return { done: "up" };
     }
-    const nowMs = deadline.reach.clock.nowMs();
+    const nowMs = deadline.connectOptions.clock.nowMs();
     unfoundedMs = problems.some((one) => one.includes(NO_CLUSTER_YET)) ? (unfoundedMs ?? nowMs) : null;
     const isUnfounded = unfoundedMs !== null && nowMs - unfoundedMs >= UNFOUNDED_MS;
     if (
       isUnfounded ||
-      (health.quorum === null && (await isQuorumDown(deadline.reach, options.votersAt ?? [], options.pods)))
+      (health.quorum === null && (await isQuorumDown(deadline.connectOptions, options.votersAt ?? [], options.pods)))
     ) {
       options.note(STUCK_POD);
       return { done: "down" };
@@ -257,19 +257,19 @@ class Deadline {
   readonly #untilMs: number;
 
   constructor(
-    readonly reach: ConnectOptions,
+    readonly connectOptions: ConnectOptions,
     readonly options: Pick<ScaleOptions, "waitMs" | "note">,
   ) {
-    this.#untilMs = reach.clock.nowMs() + options.waitMs;
+    this.#untilMs = connectOptions.clock.nowMs() + options.waitMs;
   }
 
   get leftMs(): number {
-    return Math.max(Math.min(STEP_MS, this.options.waitMs), this.#untilMs - this.reach.clock.nowMs());
+    return Math.max(Math.min(STEP_MS, this.options.waitMs), this.#untilMs - this.connectOptions.clock.nowMs());
   }
 
   /** Polls until `find` succeeds, and prints the reason for waiting whenever it changes. */
   async until<T>(find: () => Promise<Attempt<T>>): Promise<T> {
-    const { clock } = this.reach;
+    const { clock } = this.connectOptions;
     const startedMs = clock.nowMs();
     const untilMs = startedMs + this.leftMs;
     for (let shown = ""; ;) {

@@ -38,7 +38,7 @@ export async function traceSlow(
       throw new UserError(
         `no broker can trace: ${without.map(({ node, reason }) => `node ${node} ${reason}`).join(", ")}`,
       );
-    const { clock } = first.reach;
+    const { clock } = first.connectOptions;
     const untilMs = clock.nowMs() + options.forMs;
     const left = () => counted(Math.max(0, Math.ceil((untilMs - clock.nowMs()) / 1_000)), "second");
     const nodes = await withProgress((line) =>

@@ -31,7 +31,8 @@ export async function abortById(client: KafkaClient, transactionalId: string, as
       `${transactionalId} is being committed, which cannot be undone: markers are missing in ${partitions.map(partitionKey).join(", ")}; "kontiki status" shows partitions without a leader`,
     );
   if (!isAbortable(state)) throw new UserError(`${transactionalId} has no open transaction: its state is ${state}`);
-  const openFor = startedMs === null ? "" : `, open for ${durationText(client.reach.clock.wallMs() - startedMs)}`;
+  const openFor =
+    startedMs === null ? "" : `, open for ${durationText(client.connectOptions.clock.wallMs() - startedMs)}`;
   const isConfirmed = await ask(
     `The transaction of ${transactionalId}${openFor}, has written to ${counted(partitions.length, "partition")}: ${partitions.map(partitionKey).join(", ")}. read_committed consumers will never see its records. If its producer still runs, it is fenced and has to be restarted.`,
   );
@@ -58,7 +59,7 @@ export async function abortById(client: KafkaClient, transactionalId: string, as
 
 /** InitProducerId aborts the transaction of an earlier producer with this id. The new producer id is not used. */
 async function fence(client: KafkaClient, transactionalId: string, coordinator: number, timeoutMs: number) {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const attempt = async ({ clients }: ClusterConnections) => {
     const broker = clients.get(coordinator);
     if (broker === undefined)

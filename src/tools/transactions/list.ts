@@ -28,7 +28,7 @@ export function listAll(
     });
     const hanging = await hangingOnes(client, connections, filters);
     if (offline !== null) note(offline);
-    const nowMs = client.reach.clock.wallMs();
+    const nowMs = client.connectOptions.clock.wallMs();
     const rows = transactions.map((one) => [
       one.transactionalId,
       one.state,
@@ -54,7 +54,7 @@ async function hangingOnes(
   { state, producerId, openFor, pattern }: TransactionFilters,
 ): Promise<readonly OpenTransaction[]> {
   if (state !== undefined || pattern !== undefined) return [];
-  const untilMs = openFor === undefined ? Infinity : client.reach.clock.wallMs() - openFor;
+  const untilMs = openFor === undefined ? Infinity : client.connectOptions.clock.wallMs() - openFor;
   const hanging = await hangingTransactions(client, connections, await partitionsOf(client, null));
   return hanging.filter((one) => (producerId?.includes(one.producerId) ?? true) && one.lastWriteMs <= untilMs);
 }
@@ -77,7 +77,7 @@ export function describeOne(client: KafkaClient, transactionalId: string): Promi
     const found = await findTransaction(connections, transactionalId);
     const begun = await startOffsets(client, connections, found);
     const partitions = found.partitions.map((one) => ({ ...one, startOffset: begun.get(partitionKey(one)) ?? null }));
-    const nowMs = client.reach.clock.wallMs();
+    const nowMs = client.connectOptions.clock.wallMs();
     const facts: readonly (readonly [string, string])[] = [
       ["producer", `${found.producerId}, epoch ${found.producerEpoch}`],
       ["coordinator", `broker ${found.coordinator}`],

@@ -66,7 +66,7 @@ export async function waitForElection(
   note: (text: string) => void,
   { lastingMs, passingMs }: ElectionWait = { lastingMs: 0, passingMs: ELECTION_MS },
 ): Promise<QuorumStatus> {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const begunMs = clock.nowMs();
   let why = SILENCE;
   const slow = clock.after(SILENT_MS, () => note(`${why}; ${WAITS}`));
@@ -115,7 +115,7 @@ const WATCH_MS = { first: 700, max: 5_000 };
 export async function watchQuorum(first: KafkaClient, note: (text: string) => void): Promise<void> {
   if (!hasQuorum(first)) return;
   for (let ms = WATCH_MS.first; ; ms = Math.min(ms * 1.3, WATCH_MS.max)) {
-    await first.reach.clock.sleep(ms);
+    await first.connectOptions.clock.sleep(ms);
     const why = await whyLeaderless(first, askQuorum);
     if (why !== null) return note(`${why}; ${WAITS}`);
   }
@@ -131,7 +131,7 @@ async function whyLeaderless(
   ask: (client: KafkaClient) => Promise<QuorumStatus>,
 ): Promise<string | null> {
   if (!hasQuorum(first)) return null;
-  const client = await nullOnError(KafkaClient.connect(first.reach, [first.address], SILENT_MS), Retriable);
+  const client = await nullOnError(KafkaClient.connect(first.connectOptions, [first.address], SILENT_MS), Retriable);
   if (client === null) return null;
   const response = await nullOnError(ask(client), Retriable).finally(() => client.close());
   return response === null ? SILENCE : response.kind === "leaderless" ? response.why : null;

@@ -27,7 +27,7 @@ export async function addVoter(
       `node ${id} is not replicating the metadata log yet. Start it with all nodes in its controller.quorum.voters. If that setting omits it on the other nodes, specify --at host:port (its controller listener) and --directory (the directory.id in its quorum/meta.properties)`,
     );
   }
-  const silentMs = found === undefined ? 0 : client.reach.clock.wallMs() - (found.lastFetchMs ?? -1);
+  const silentMs = found === undefined ? 0 : client.connectOptions.clock.wallMs() - (found.lastFetchMs ?? -1);
   if (known === null && silentMs > SILENT_MS)
     throw new UserError(`node ${id} does not respond to the other nodes: start it, then try again`);
   const directory = known === null ? (found?.directory ?? NO_UUID) : uuid(known.directory);

@@ -51,7 +51,7 @@ async function fill() {
       .partitionResponses[0];
     if (errorCode === 0) first += batchRecords;
     else if (++failures > 600) throw new Error(`partition ${index} answers error ${errorCode}`);
-    else await client.reach.clock.sleep(100); // its log is still being created
+    else await client.connectOptions.clock.sleep(100); // its log is still being created
   }
 }
 

@@ -62,7 +62,10 @@ async function set(id: number, to: "up" | "frozen" | "dead"): Promise<void> {
 
 function open(name?: string, more: Partial<ConnectOptions> = {}): ClusterClient {
   const reach = { network: world.network, clock: world.clock, random: world.random, ...more };
-  const cluster = new ClusterClient({ reach, addresses: [addressOf(1)], timeoutMs: 5_000 }, name ? { name } : {});
+  const cluster = new ClusterClient(
+    { connectOptions: reach, addresses: [addressOf(1)], timeoutMs: 5_000 },
+    name ? { name } : {},
+  );
   clusters.push(cluster);
   return cluster;
 }

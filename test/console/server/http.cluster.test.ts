@@ -231,7 +231,7 @@ describe("calls", () => {
     await expect.poll(() => held[0]?.client.ended, { timeout: 10_000, interval: 5 }).toBe(true);
     expect(held.map(({ signal }) => signal.aborted)).toEqual([true, false]);
     for (const { client } of held.slice(0, 1))
-      await expect(KafkaClient.connect(client.reach, [client.address], 1_000)).rejects.toThrow("cancelled");
+      await expect(KafkaClient.connect(client.connectOptions, [client.address], 1_000)).rejects.toThrow("cancelled");
     held[1]?.release();
     expect(await Promise.all(others)).toMatchObject([{ json: { done: true } }, { json: { done: true } }]);
   });

@@ -153,7 +153,7 @@ test("a backup leaves no manifest that is unreadable, or whose files a prune may
   for (const slow of ["data/", "backups/"]) {
     await send(["a"]);
     const lapsed = withClient(source, (one) => {
-      const wallMs = vi.spyOn(one.reach.clock, "wallMs");
+      const wallMs = vi.spyOn(one.connectOptions.clock, "wallMs");
       const put: Store["put"] = (key, bytes) => {
         if (key.startsWith(slow)) wallMs.mockImplementation(() => Date.now() + 600_000);
         return store.put(key, bytes);

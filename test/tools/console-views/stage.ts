@@ -17,7 +17,7 @@ import { buildBatch } from "../../../src/protocol/records/build-batch.js";
 const BY_NAME = { produce: 12, fetch: 12, commit: 9 } as const;
 
 function atLeader<T>(client: KafkaClient, topic: string, index: number, run: (leader: KafkaClient) => Promise<T>) {
-  return retryFor(client.reach.clock, { forMs: 20_000, everyMs: 50 }, async () => {
+  return retryFor(client.connectOptions.clock, { forMs: 20_000, everyMs: 50 }, async () => {
     const leaders = new TopicLeaders(client, topic, "Produce");
     try {
       await leaders.refresh();
@@ -30,7 +30,7 @@ function atLeader<T>(client: KafkaClient, topic: string, index: number, run: (le
 
 /** @returns the bytes of the batch */
 export async function write(client: KafkaClient, name: string, index: number, count: number): Promise<number> {
-  const timestamp = client.reach.clock.wallMs();
+  const timestamp = client.connectOptions.clock.wallMs();
   const batch = buildBatch(Array.from({ length: count }, () => ({ key: null, value: Buffer.alloc(20), timestamp })));
   await atLeader(client, name, index, async (leader) => {
     const request = { acks: -1, timeoutMs: 5_000, topicData: [{ name, partitionData: [{ index, records: [batch] }] }] };

@@ -88,7 +88,7 @@ test("if only the isolated leader is reachable, its records are copied but the r
   await withClient(source, async (first) => {
     const counts = await withClusterClient(first, (side) => countRecords(side, ["orders"]));
     expect(counts).toMatchObject([{ uncountedPartitions: 1 }]);
-    const { clock } = first.reach;
+    const { clock } = first.connectOptions;
     const nowMs = clock.nowMs.bind(clock);
     let skippedMs = 0;
     vi.spyOn(clock, "nowMs").mockImplementation(() => nowMs() + skippedMs);

@@ -26,7 +26,7 @@ async function withGroup() {
 }
 
 /** Once the cause has been reported, the clock jumps ahead so that the command times out. */
-function impatientLine({ reach: { clock } }: KafkaClient) {
+function impatientLine({ connectOptions: { clock } }: KafkaClient) {
   const line = silentLine();
   const nowMs = clock.nowMs.bind(clock);
   vi.spyOn(clock, "nowMs").mockImplementation(() => nowMs() + (line.warnings.join().includes(CAUSE) ? 120_000 : 0));

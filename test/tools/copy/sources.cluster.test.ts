@@ -136,7 +136,7 @@ test("a tail is not empty if the response was slow, its last offset has a record
     let highWatermark = 2n;
     both.showFetched((found) => ({ ...found, ...nothing, highWatermark: highWatermark++ }));
     expect(await tailEnd()).toBeNull();
-    both.showFetched((found) => one.reach.clock.sleep(2_100).then(() => ({ ...found, ...nothing })));
+    both.showFetched((found) => one.connectOptions.clock.sleep(2_100).then(() => ({ ...found, ...nothing })));
     expect(await tailEnd()).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import { appendCopied } from "../../../src/tools/copy/fetch-and-append-requests.js";
 import { addresses } from "../../../src/tools/common/parse-option-values.js";
-import { reachOf } from "../../../src/cli/run-cluster-command.js";
+import { connectOptionsOf } from "../../../src/cli/run-cluster-command.js";
 import {
   AppendCopiedRequest,
   AppendCopiedResponse,
@@ -29,7 +29,7 @@ async function logIn(kafka: TestCluster, user: string, password: string): Promis
   const [commandConfig, bootstrap] = [join(folder, "client.properties"), kafka.bootstrap.join()];
   const module = `org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="${password}";`;
   writeFileSync(commandConfig, `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${module}\n`);
-  const reach = reachOf(world, { bootstrap, commandConfig });
+  const reach = connectOptionsOf(world, { bootstrap, commandConfig });
   rmSync(folder, { recursive: true });
   onTestFinished(() => world.halt("done"));
   return KafkaClient.connect(reach, addresses(bootstrap), 10_000);

@@ -160,7 +160,7 @@ describe("kontiki dead-letters", () => {
     // Slow commits let both runs read the progress before either changes it.
     const { ask } = KafkaClient.prototype;
     vi.spyOn(KafkaClient.prototype, "ask").mockImplementation(async function (this: KafkaClient, ...given) {
-      if (given[0] === OffsetCommitRequest) await this.reach.clock.sleep(200);
+      if (given[0] === OffsetCommitRequest) await this.connectOptions.clock.sleep(200);
       return ask.apply(this, given);
     });
     const outcomes = await Promise.all([putBack(), putBack()].map(outcomeOf));

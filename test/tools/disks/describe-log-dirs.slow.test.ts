@@ -128,7 +128,7 @@ test("a move does not report success for a topic that is deleted meanwhile", asy
     const shown = { everyMs: 1_000, note: () => undefined, warn: () => undefined };
     const options = { ...shown, directory: "/b", brokers: null, partitions: null, throttle: 1, wait: true };
     const outcome = moveToDisk(client, "t", options).then(({ text }) => text, String);
-    await client.reach.clock.sleep(1_000);
+    await client.connectOptions.clock.sleep(1_000);
     await deleteTopic(client, "t");
     return outcome;
   });
@@ -203,7 +203,7 @@ test("a replacement does not count the replicas of a topic that is deleted meanw
         ],
       },
     ]);
-    const deleted = client.reach.clock.sleep(200).then(() => deleteTopic(client, "t"));
+    const deleted = client.connectOptions.clock.sleep(200).then(() => deleteTopic(client, "t"));
     const [result] = await Promise.all([
       replaceDisk(client, { ...line, broker: 2, directory: "/b", wait: true }),
       deleted,

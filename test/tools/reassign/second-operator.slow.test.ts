@@ -34,7 +34,7 @@ async function staged(on: readonly number[] = [1], isAutomatic = false) {
     run(async (client) => {
       const outcome = first(client).then(({ text }) => text, String);
       for (let i = 0; i < 100 && stage.partitions().every(({ adding }) => adding.length === 0); i++)
-        await client.reach.clock.sleep(100);
+        await client.connectOptions.clock.sleep(100);
       await second(client);
       return outcome;
     });
@@ -128,7 +128,7 @@ test("a faster move keeps a slower move's rate with a note, and gets its own rat
   await run((client) => move(client, 2, SLOW, { wait: false }));
   const warnings: string[] = [];
   await run(async (client) => {
-    const { clock } = client.reach;
+    const { clock } = client.connectOptions;
     const faster = moveTopic(client, "u", { to: [3], replicas: 1, throttle: 1e8, warn: (text) => warnings.push(text) });
     await clock.sleep(12_000);
     expect(await get(client, "topic", "u", LIST)).toContain("0:1"); // still moving
@@ -195,7 +195,7 @@ test("the progress does not count a cancelled move as moved", async () => {
     (client) => move(client, 2, SLOW, { everyMs: 1_000, note: (text: string) => lines.push(text) }),
     async (client) => {
       await alterPartitionReassignments(client, [{ topic: "t", partition: 0, replicas: null }]);
-      await client.reach.clock.sleep(5_000);
+      await client.connectOptions.clock.sleep(5_000);
       await cancel(client);
     },
   );

@@ -12,7 +12,7 @@ const quiet = { everyMs: 1_000, note: () => undefined, warn: () => undefined };
 let stage: DiskCluster;
 
 const before = (folders: string, force = false) =>
-  stage.withClient(1, ({ reach, address }) =>
+  stage.withClient(1, ({ connectOptions: reach, address }) =>
     scale(reach, () => KafkaClient.connect(reach, [address], 30_000), [address], "before", {
       ...quiet,
       voters: IDS,

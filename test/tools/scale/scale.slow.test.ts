@@ -131,7 +131,7 @@ test("scale removes its own cordon, and keeps an operator's", async () => {
   onTestFinished(() => stage.end());
   await stage.create("t", 3, 1);
   await stage.withClient(3, async (client) => {
-    const { reach, address } = client;
+    const { connectOptions: reach, address } = client;
     const notes: string[] = [];
     const change = (when: "before" | "after", brokers: number[]) => {
       const wanted = options([1, 2, 3], { brokers, note: (text) => notes.push(text) });

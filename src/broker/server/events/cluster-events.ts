@@ -11,7 +11,7 @@ import type { Coordination } from "../../../controller/coordination/broker-facin
 import type { ControllerAddress } from "../../../controller/coordination/broker-controller-messages.js";
 import type { BrokerImage } from "../../../controller/metadata/image-interfaces.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "../../../protocol/wire/internal/describe-events.js";
-import type { EventSource, EventsView, Reach } from "../../../platform/base/cluster-event-types.js";
+import type { EventSource, EventsView, Reachability } from "../../../platform/base/cluster-event-types.js";
 import { dialOnce, type DialEnd } from "../../../platform/world/tcp-port-probe.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import { within } from "../../../platform/world/promise-timeout.js";
@@ -123,7 +123,7 @@ export class ClusterEvents {
     const late = await within(clock, leftMs, asked, "late" as const);
     const hasWaited = late === "late" || clock.nowMs() - beganMs >= RESPONSE_TIMEOUT_MS;
     if (late !== null && late !== "late") return reportOf(late);
-    return { source: { node, role, reach: reachOf(await dialled, hasWaited) }, noted: [], hasMore: false };
+    return { source: { node, role, reach: reachabilityOf(await dialled, hasWaited) }, noted: [], hasMore: false };
   }
 }
 
@@ -131,7 +131,7 @@ export class ClusterEvents {
  * @param hasWaited whether the request timed out. A request to a dead process fails immediately, so after a timeout a
  *   refused connection proves nothing.
  */
-function reachOf(dial: DialEnd, hasWaited: boolean): Reach {
+function reachabilityOf(dial: DialEnd, hasWaited: boolean): Reachability {
   if (dial === null) return hasWaited ? "silent" : "declined";
   if (dial === "refused") return hasWaited ? "silent" : "refused";
   return dial === "nameless" ? "refused" : "unreachable";

@@ -55,7 +55,7 @@ interface Job {
 }
 
 export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const options = { locationArguments: { store: storeWords(store), cluster: [] }, ...given };
   const job = {
     side: new ClusterClient(client, { requestMs: LEADER_REQUEST_MS }),

@@ -48,7 +48,8 @@ export function canTier(side: ClusterClient, name: string): Promise<boolean> {
   );
 }
 
-const like = (side: ClusterClient, name: string) => `${name.slice(0, 240)}-${toHex(side.reach.random.bytes(4))}`;
+const like = (side: ClusterClient, name: string) =>
+  `${name.slice(0, 240)}-${toHex(side.connectOptions.random.bytes(4))}`;
 
 /** Returns the effective settings of a new topic. @param name a topic name that this user may create */
 export async function defaultsOf(side: ClusterClient, name: string): Promise<Values> {

@@ -83,7 +83,7 @@ export class ViewPoll {
     brokers: ClusterClient,
     description: ClusterDescription,
   ) {
-    this.clock = client.reach.clock;
+    this.clock = client.connectOptions.clock;
     this.beganMs = this.clock.nowMs();
     this.cluster = description.cluster;
     this.#brokers = brokers;

@@ -43,7 +43,7 @@ export async function encodedRecord(client: KafkaClient, topic: string, form: Pr
   const warn = (text: string) => void notes.push(sentence(text));
   let dropsData = false;
   await withClusterRegistry(client, async (registry) => {
-    const decoder = new RecordDecoder(registry, client.reach.clock);
+    const decoder = new RecordDecoder(registry, client.connectOptions.clock);
     for (const part of parts) {
       const usual = `${topic}-${part}`;
       const named = typed(`${part} subject`, form[part].subject ?? "", subjectAndVersion);
@@ -113,7 +113,7 @@ export async function subjectWarnings(
   record: RecordParts,
 ): Promise<readonly string[]> {
   if (!hasRegistry(client)) return [];
-  const { clock } = client.reach;
+  const { clock } = client.connectOptions;
   const check = async (registry: RegistryClient) => {
     const warnings: string[] = [];
     for (const part of PARTS) {

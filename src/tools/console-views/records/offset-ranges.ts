@@ -62,7 +62,7 @@ export async function beginnings(
   const each = (at: (extent: OffsetRange, partition: number) => number) =>
     new Map([...extents].map(([partition, extent]) => [partition, at(extent, partition)]));
   if (typeof from === "string") return each(({ start, end }) => (from === "beginning" ? start : end));
-  const { clock } = reader.leaders.first.reach;
+  const { clock } = reader.leaders.first.connectOptions;
   let sinceMs: number | null;
   if (typeof from === "number") {
     sinceMs = [...extents.values()].some(({ end }) => end >= from) ? null : timeOf(from);

@@ -60,7 +60,7 @@ export class TimestampMerge implements Step {
   }
 
   async run(): Promise<readonly PartitionHit[]> {
-    const { clock } = this.reader.leaders.first.reach;
+    const { clock } = this.reader.leaders.first.connectOptions;
     const untilMs = clock.nowMs() + STEP_MS;
     const hits: PartitionHit[] = [];
     let hasMoved = false;
@@ -98,7 +98,7 @@ export class TimestampMerge implements Step {
         scan.onResponse(response);
         await this.schemas?.arrived();
       } else if (scan.onCorruption()) await this.#skipCorruption(scan);
-      await reader.leaders.first.reach.clock.yield();
+      await reader.leaders.first.connectOptions.clock.yield();
     }
     for (const one of next) this.#queue(one);
   }

@@ -131,11 +131,11 @@ export class TopicReader {
   }
 
   get #isOverdue(): boolean {
-    return this.leaders.first.reach.clock.nowMs() >= (this.#downloadDeadlineMs ?? Infinity);
+    return this.leaders.first.connectOptions.clock.nowMs() >= (this.#downloadDeadlineMs ?? Infinity);
   }
 
   #onDownloading(partition: number): void {
-    this.#downloadDeadlineMs ??= this.leaders.first.reach.clock.nowMs() + DOWNLOAD_MS.total;
+    this.#downloadDeadlineMs ??= this.leaders.first.connectOptions.clock.nowMs() + DOWNLOAD_MS.total;
     if (this.#isOverdue) this.failed.set(partition, "the records have not arrived from tiered storage");
   }
 
