@@ -52,7 +52,7 @@ test("the README, the manual and the plot show the committed results", async () 
   }
 });
 
-test("runs combine into rounds, a ratio divides the medians, and the warm-up does not count", async () => {
+test("separate benchmark runs are reported as medians and their ratio, without the warm-up", async () => {
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
   expect(files["README.md"]).toMatch(/idle node \| +20 MB \| 100 MB \| +Kontiki \|\n\nMedians of 3 rounds/);
@@ -163,7 +163,7 @@ test("the README omits the synced case and the startup time if they were not mea
   expect(() => readmeWithout("10,000 records/s")).toThrow('the results of steady lack "10,000 records/s');
 });
 
-test("a case fails if replication bypasses the relays, or if clients use them", async () => {
+test("a benchmark fails unless its network relays carry about two bytes per produced byte", async () => {
   const bench = await load();
   expect(bench.relayedMetric(205, 100)).toContain(2.05);
   for (const bytes of [0, 100, 300]) expect(() => bench.relayedMetric(bytes, 100)).toThrow("replication needs 2");

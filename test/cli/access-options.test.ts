@@ -207,7 +207,7 @@ describe("a new password", () => {
     [["new", null], "nothing was changed"],
     [[null], "nothing was changed"],
     [[""], "is empty"],
-  ] as const)("typed as %j", async (typed, outcome) => {
+  ] as const)("must be typed twice, identically and not empty: %j", async (typed, outcome) => {
     const left: (string | null)[] = [...typed];
     const given = typedTwice("alice", () => Promise.resolve(left.shift() ?? null)).catch(
       (error: Error) => error.message,

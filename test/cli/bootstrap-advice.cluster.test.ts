@@ -24,7 +24,7 @@ test("a port that closes the connection is not blamed on TLS alone", async () =>
   expect(said).toMatch(/not a controller or HTTP port; if the listener requires TLS/);
 });
 
-test("copy takes its source from a file, even from a pipe", async () => {
+test("kontiki copy reads the source cluster's configuration from a file, even from a pipe", async () => {
   const [source, target] = [await cluster({ nodes: 1 }), await cluster({ nodes: 1, topics: {} })];
   await (await producerOf(client(source))).send(["a", "b"]);
   const file = `bootstrap.servers=${source.bootstrapServers}\nclient.id=mover`;

@@ -59,14 +59,14 @@ test.each([
   expect(await run("status", content)).toMatchObject(ON_STAGING);
 });
 
-test("a node's file selects loopback on that node's machine", async () => {
+test("a node's configuration file makes a command connect to loopback when run on that node's machine", async () => {
   writeFileSync(join(directory, "meta.properties"), "node.id=1");
   const local = NODE.replace("/nowhere", directory.replaceAll("\\", "/"));
   expect((await run("status", local)).options).toMatchObject({ bootstrap: "127.0.0.1:9092" });
   expect(await run("status", local.replace("://:", "://staging:"))).toMatchObject(ON_STAGING);
 });
 
-test("a Connect worker's file is not a node's", async () => {
+test("a Kafka Connect worker's configuration file is not mistaken for a node's configuration", async () => {
   expect((await run("status", `${STAGING}\nlisteners=http://:8083`)).options).toMatchObject(ON_STAGING.options);
 });
 

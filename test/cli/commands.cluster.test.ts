@@ -146,7 +146,7 @@ test("an unresponsive broker leads nothing, and without a quorum leader it block
   expect(why(false, -1, [2]).reason).toContain("no leader: waiting for broker 2");
 });
 
-test("the impact is described as clients notice it", () => {
+test("status says how many under-replicated partitions clients cannot read or write", () => {
   const [down, few, none] = [
     { reason: "broker 3 is down", codes: ["replica-down"] },
     { reason: "broker 3 is down; too few in-sync replicas for acks=all", codes: ["replica-down", "below-min-isr"] },

@@ -36,7 +36,7 @@ test.each([
   ["topics create a --config ", []],
   ["users delete ", []],
   ["nonsense ", []],
-])("after <%s>", (line, words) => expect(offered(line)).toEqual(words));
+])("shell completion offers the expected words after <%s>", (line, words) => expect(offered(line)).toEqual(words));
 
 test("both long names of an option are offered, and nothing that is hidden", () => {
   expect(offered("consume orders -")).toEqual(expect.arrayContaining(["--offset", "--from", "--no-follow", "--help"]));

@@ -67,7 +67,7 @@ describe("with records", () => {
     ask: (text: string) => (asked.push(text), Promise.resolve(false)),
   });
 
-  test("topics delete counts them, keeps them in a dry run or if declined, and does not prompt a script", async () => {
+  test("kontiki topics delete counts records, keeps them in a dry run or if declined, and prompts no script", async () => {
     await fill();
     expect(await typed("kontiki topics delete orders --dry-run", kafka)).toEqual({
       code: 0,
@@ -122,7 +122,7 @@ describe("with records", () => {
     expect(await kafka.records("orders")).toHaveLength(1_200);
   });
 
-  test("apply lists them, and warns of a topic whose misspelled name exists already", async () => {
+  test("kontiki apply shows the records that it would delete, and warns if a topic name looks misspelled", async () => {
     await fill();
     const { changes } = await apply("topics: [prices]", { ...deleting, dryRun: true });
     expect(changesTable(changes)).toMatch(/DELETE +topic orders +3 partitions, with 1,200 records/);
@@ -135,7 +135,7 @@ describe("with records", () => {
     expect(await topics()).toEqual(["ordres"]);
   });
 
-  test("a new topic is checked against the defaults that the same file sets", async () => {
+  test("kontiki apply validates a new topic against the broker defaults that the same file sets", async () => {
     const text = (lag: string) =>
       `settings: {log.cleaner.min.compaction.lag.ms: 2h}\ntopics: {a: , b: {config: {max.compaction.lag.ms: ${lag}}}}`;
     expect(await apply(text("1h"))).toMatchObject({ outcome: "refused", problems: [{ line: 2 }] });
@@ -152,7 +152,7 @@ describe("with records", () => {
     await expect.poll(() => messages(text(1)), { timeout: 10_000 }).toEqual([]);
   });
 
-  test("the cluster finds names that collide within a request that is only validated", async () => {
+  test("a validate-only request detects topic names that collide with each other", async () => {
     const how = { validateOnly: true, passwords: new Map<string, string>() };
     const answers = await connected((client) => send(client, ["a.b", "a_b"].map(created), how));
     expect(answers).toMatchObject([{ error: "NONE" }, { message: expect.stringContaining("collides") as string }]);
@@ -188,7 +188,7 @@ describe("with a cluster that rejects changes", () => {
   });
   afterAll(() => kafka.close());
 
-  test("nothing is created if topic deletion is disabled", async () => {
+  test("kontiki apply creates nothing if it must also delete a topic and topic deletion is disabled", async () => {
     expect(await messages("topics: [fresh]", deleting, "admin")).toEqual([expect.stringContaining("enable=false")]);
     expect(await topics("admin")).toEqual(["old"]);
   });

@@ -116,7 +116,7 @@ test("a revived node is not started a second time, and only the named one is rev
   expect(printed).toContain('node 3 exited (code 0); it was stopped on request: restart it with "kontiki revive"');
 });
 
-test("revive does not wait forever", async () => {
+test("reviving a killed node returns at its timeout, and reports the node as still starting", async () => {
   const { processes } = cluster();
   child(1).end("SIGKILL");
   const revived = processes.revive(null, 60_000);

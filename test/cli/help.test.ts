@@ -67,7 +67,7 @@ test.each(["kontiki topics crate a", "kontiki consume a --max x", "kontiki produ
   (example) => expect(reached(example)).rejects.toThrow(),
 );
 
-test("the help of drain --dry-run names both the moves and the usage", () => {
+test("the help of kontiki brokers drain --dry-run mentions both the moves and the usage that it shows", () => {
   const drain = below(makeProgram()).find((one) => pathOf(one) === "kontiki brokers drain");
   expect(drain?.options.find(({ long }) => long === "--dry-run")?.description).toMatch(/moves.*usage/);
 });

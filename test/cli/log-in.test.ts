@@ -101,12 +101,15 @@ test.each([
     /does not use SASL: remove SASL_ from security\.protocol in alice\.properties/,
   ],
   [[metadata], "secret", /is too old to support SASL authentication$/],
-])("%#: one line says what to change, and there is no retry", async (handlers, password, line) => {
-  const error = await connect(handlers, as(password)).catch((one: unknown) => one);
-  expect(error).toBeInstanceOf(UserError);
-  expect(error).not.toBeInstanceOf(Retriable);
-  expect((error as UserError).message).toMatch(line);
-});
+])(
+  "a SASL failure gives a one-line error with advice, and is not retried: case %#",
+  async (handlers, password, line) => {
+    const error = await connect(handlers, as(password)).catch((one: unknown) => one);
+    expect(error).toBeInstanceOf(UserError);
+    expect(error).not.toBeInstanceOf(Retriable);
+    expect((error as UserError).message).toMatch(line);
+  },
+);
 
 test("a command without credentials explains that the listener may require authentication", async () => {
   const { client, broker } = await connect([metadata]);

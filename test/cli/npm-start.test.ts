@@ -32,7 +32,7 @@ test("there is no note if npm consumed no option or runs another script", () => 
   expect(intendedCommand(options, [], { npm_lifecycle_event: "test", npm_config_port: "28010" })).toBeNull();
 });
 
-test("the error names the command line that works", async () => {
+test("if npm consumed an option, the usage error shows the corrected npm start command", async () => {
   const said: string[] = [];
   const one = new Command().exitOverride().configureOutput({ writeErr: (text) => void said.push(text) });
   devCommand(one);

@@ -28,7 +28,9 @@ test.each([
   ["\\", "\\"],
   ["\\|", "\\|"],
   ["::", "::"],
-])("separator %j", (typed, meant) => expect(separator(typed)).toBe(meant));
+])("the separator option %j is parsed into the intended characters", (typed, meant) =>
+  expect(separator(typed)).toBe(meant),
+);
 test("an empty separator is rejected", () => expect(() => separator("")).toThrow("must not be empty"));
 
 test("an enumerated value is matched case-insensitively", () => {
@@ -58,7 +60,7 @@ test.each([
   ["-1.5h", { agoMs: 5_400_000 }],
   ["@1797507201", { sinceMs: 1_797_507_201_000, isLocal: false }],
   ["@1797507201224", { sinceMs: 1_797_507_201_224, isLocal: false }],
-])("from %s", (typed, meant) => expect(startAt(typed)).toEqual(meant));
+])("the start position %s is parsed", (typed, meant) => expect(startAt(typed)).toEqual(meant));
 
 test.each([
   "",
@@ -70,7 +72,7 @@ test.each([
   "12/17/2026",
   "-5",
   "99999999999999999999",
-])("from %j is rejected, and the error lists the accepted forms", (typed) => {
+])("the start position %j is rejected, and the error lists the accepted forms", (typed) => {
   expect(() => startAt(typed)).toThrow(
     /must be earliest \(or beginning\), latest, an offset, or a time such as 2026-12-31.*-1h/,
   );

@@ -28,7 +28,7 @@ function shell(variables: Record<string, string> = {}) {
   return { run, home, file: join(home, "kontiki/profiles/prod.properties") };
 }
 
-test("a profile is used whole or not at all, and changes name it", async () => {
+test("a connection profile applies completely or not at all, and commands that change data print its name", async () => {
   const prod = await cluster({ nodes: 1, users: { alice: "se\\cret" } });
   const other = await cluster({ nodes: 1, topics: { other: {} } });
   const { run, home, file } = shell();
@@ -125,7 +125,7 @@ test("repeated options that select data are combined", async () => {
   expect(await run("kontiki transactions list --pattern 'a.*' --pattern b")).toMatchObject({ code: 0 });
 }, 120_000);
 
-test("the credentials of an exported registry do not reach a profile's registry", async () => {
+test("registry credentials from the environment are not sent to a profile's schema registry", async () => {
   const received: unknown[] = [];
   const server = createServer(({ headers, url }, response) => {
     received.push(headers.authorization);

@@ -81,7 +81,7 @@ test("only options that select no data silently keep their last value", () => {
   expect([...names].sort()).toEqual(LAST_WINS.toSorted());
 });
 
-test("a value that cannot be combined is named when another replaces it", () => {
+test("repeating a single-value option prints a note that names the ignored value", () => {
   const consume = makeProgram()
     .subcommands()
     .find((one) => one.name() === "consume");

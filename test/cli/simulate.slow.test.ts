@@ -31,7 +31,7 @@ test.each([
   expect(() => drawOptions(options)).toThrow(told);
 });
 
-test("kinds may be separated by spaces, and omitted options are derived from the seed", () => {
+test("a list of fault kinds may contain spaces, and omitted options are derived from the seed", () => {
   expect(drawOptions({ ...good, faults: "kill, freeze" })).toEqual({ faults: ["kill", "freeze"] });
   expect(drawOptions({ ...good, faults: "none", nodes: 9, minutes: 2 })).toEqual({
     faults: "none",

@@ -14,7 +14,7 @@ test.each([
   ['"kontiki brokers unregister 3"', '"kontiki brokers unregister 3 --bootstrap k:1"'],
   [`"kontiki groups describe 'a"b'"`, `"kontiki groups describe 'a"b' --bootstrap k:1"`],
   ['"kontiki topics describe -- -x"', '"kontiki topics describe --bootstrap k:1 -- -x"'],
-])("%s gets the option", (text, expected) => expect(aimed(text)).toBe(expected));
+])("--bootstrap is added to the suggested command in %s", (text, expected) => expect(aimed(text)).toBe(expected));
 
 test.each([
   '"kontiki status --bootstrap other:1"',
@@ -24,9 +24,9 @@ test.each([
   '"kontiki quorum recover"',
   '"kontiki backup list --from /b"',
   "kontiki status",
-])("%s is unchanged", (text) => expect(aimed(text)).toBe(text));
+])("--bootstrap is not added to the suggestion %s", (text) => expect(aimed(text)).toBe(text));
 
-test("a default address is added only if the environment names another cluster", () => {
+test("a suggested command gets the default address only if the environment names another cluster", () => {
   expect(aimed('"kontiki status"', "localhost:9092")).toBe('"kontiki status"');
   expect(aimed('"kontiki status"', "localhost:9092", "prod:9092")).toBe('"kontiki status --bootstrap localhost:9092"');
 });

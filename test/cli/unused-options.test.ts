@@ -40,7 +40,7 @@ test.each([
   expect(vi.mocked(process.printError).mock.calls).toEqual([[`note: ${says}\n`]]);
 });
 
-test("a quota is for one user or for all others, never silently for the wrong one", async () => {
+test("a quota command rejects --user together with --user-defaults", async () => {
   const program = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
   quotasCommands(program);
   const given = ["quotas", "delete", "--user", "alice", "--user-defaults"];

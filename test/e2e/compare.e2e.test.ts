@@ -22,7 +22,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const compare = (...words: readonly string[]) =>
   launchKontiki(["compare", ...words], { env: { TMPDIR: folder, NODE_DISABLE_COMPILE_CACHE: "1" } });
 
-test("all compared modes have the same lease, and no command of a deposed controller takes effect", async () => {
+test("Raft and ZooKeeper are compared with equal leases, and a deposed controller's commands do nothing", async () => {
   const file = join(folder, "results.json");
   const { printed, ended } = compare("--rounds", "1", "--metrics", "stale-commands", "--json", "--out", file);
   expect(await ended, printed.stderr).toBe(0);
@@ -44,7 +44,7 @@ test("all compared modes have the same lease, and no command of a deposed contro
   expect(replayed.printed.stdout).toContain("No command of an old controller was accepted");
 });
 
-test("--quick measures failover, shutdown and restart in both modes, and a failover's stages add up", async () => {
+test("--quick times failover, shutdown and restart on Raft and ZooKeeper; failover phases sum to the total", async () => {
   const { printed, ended } = compare("--quick", "--partitions", "100", "--json");
   expect(await ended, printed.stderr).toBe(0);
   const { measurements } = JSON.parse(printed.stdout) as Results;

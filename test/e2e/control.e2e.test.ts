@@ -55,7 +55,7 @@ test("SIGTERM lists the faults that never triggered, and exits with code 1", asy
   expect(await ended).toMatchObject({ code: 1, error: expect.stringMatching(/a fault never triggered.*"Fetch"/s) });
 });
 
-test("with --idle no cluster runs before a start, and kontiki control has exit codes", async () => {
+test("with --idle no cluster runs until POST /start, and kontiki control exits with 1 or 2 on errors", async () => {
   const { child, ended, control, port } = await dev(["--idle", "--port", "0"]);
   expect(await control("GET", "/now")).toEqual({
     code: 1,

@@ -41,7 +41,7 @@ async function connect(port: number): Promise<KafkaClient> {
 
 const hostsOf = async (client: KafkaClient) => (await client.metadata([])).brokers.map(({ host }) => host);
 
-test("every response advertises the address that the client dialled, and check reports it", async () => {
+test("responses advertise the address that the client connected to, and the check command reports that", async () => {
   const client = await connect(await start(1, ""));
   expect(await hostsOf(client)).toEqual(["127.0.0.1"]);
   expect((await client.ask(DescribeClusterRequest, DescribeClusterResponse, {})).brokers).toMatchObject([

@@ -69,7 +69,7 @@ test("a single node without any meta.properties exits, and is recovered from its
   await expectRecords();
 });
 
-test("a single node that has lost its vote file is recovered from the renamed log", async () => {
+test("a single node that lost its vote file sets its metadata log aside, and can be recovered from it", async () => {
   await fill(1);
   await stop(1);
   remove(1, "quorum/log/vote");

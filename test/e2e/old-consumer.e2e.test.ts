@@ -19,7 +19,7 @@ function lab(...options: readonly string[]) {
   return { status, stdout, stderr };
 }
 
-test("four members on eight partitions produce one row per event and two summary sentences", () => {
+test("comparing the old consumer with a group coordinator prints a row per group event and a summary", () => {
   const { status, stdout, stderr } = lab("--members", "4", "--partitions", "8", "--session", "1500ms");
   expect({ status, stderr: stderr.replace(/^(starting|old consumer|group coordinator).*\n/gm, "") }).toEqual({
     status: 0,

@@ -33,7 +33,7 @@ async function get(id: number, path: string, options: RequestInit = {}): Promise
 const led = async (id: number): Promise<number> =>
   (await cluster.command("topics", "describe", "t", "--json")).stdout.split(`"leader": ${id},`).length - 1;
 
-test("a prepared node exits immediately, and the next waits for it until its own deadline forces a stop", async () => {
+test("after stop --prepare a node exits immediately, and the next node waits for it until its own deadline", async () => {
   expect(await led(2)).toBeGreaterThan(0);
   await until(10_000, "node 2 could stop", async () => (await get(2, "/can-stop")) === "200 the node can stop");
   const prepared = await cluster.command("stop", "--prepare", "--at", at(2), "--wait", "60s");

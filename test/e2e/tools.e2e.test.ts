@@ -87,7 +87,7 @@ test("perf authenticates, and after Ctrl-C prints its partial results and delete
   });
 });
 
-test("a bundle has every section and every node, and no secret", async () => {
+test("a diagnostic bundle has every section, covers every node, and contains no secret", async () => {
   const producer = cluster.terminal("produce", "orders", "--create", ...as("admin"));
   producer.stdin.end("PLANTED-record\n");
   await once(producer, "close");

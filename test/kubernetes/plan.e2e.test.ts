@@ -41,7 +41,7 @@ test.each([
   await expect(plan(line)).rejects.toThrow(advice);
 });
 
-test("the lab is the default, and a named cluster omits the scenarios that leave their namespace", async () => {
+test("the local test cluster is the default; a named cluster skips scenarios that leave their namespace", async () => {
   const inLab = await plan("--keep", { KUBECONFIG: "file" }, true);
   expect([inLab.context, inLab.omitted]).toEqual([undefined, []]);
   const { context, names, omitted } = await plan("--keep", { KONTIKI_KUBE_CONTEXT: "kind-a" });

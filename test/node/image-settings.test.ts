@@ -24,7 +24,7 @@ const load = (environment: Record<string, string>, mounts: readonly string[] = [
 const given = (environment: Record<string, string>, mounts: readonly string[] = []) =>
   Object.fromEntries(load(environment, mounts).settings.given());
 
-test("without variables it is a single node whose controller only its container can reach", () => {
+test("by default the image runs a single node whose controller is reachable only inside its container", () => {
   const { settings, warnings } = load({});
   expect(warnings).toEqual([]);
   expect(processConfig(settings)).toMatchObject({
@@ -162,7 +162,7 @@ test.each(files)("%s is accepted or rejected as docs/reference/image.md says", (
   }
 });
 
-test("the Dockerfile has the configuration that is tested and released, and no program hides a command", async () => {
+test("the Dockerfile matches the released image configuration, and no bundled tool shadows a CLI command", async () => {
   const { CONFIG, APPLETS, DEBIAN_PACKAGES } = (await import(
     pathToFileURL(join(ROOT, "deploy/image-root.mjs")).href
   )) as {
@@ -181,7 +181,7 @@ test("the Dockerfile has the configuration that is tested and released, and no p
   expect(APPLETS.filter((name) => commands.includes(name))).toEqual([]);
 });
 
-test("the results of wurstmeister's commands become settings, and a failed command stops the start", () => {
+test("the output of HOSTNAME_COMMAND and similar variables becomes settings, and a failure stops startup", () => {
   expect(
     given({ HOSTNAME_COMMAND: "host", BROKER_ID_COMMAND: "id", RACK_COMMAND: "id", PORT_COMMAND: "curl" }),
   ).toMatchObject({

@@ -28,14 +28,14 @@ test("a restart neither brings back a removed user nor undoes a changed password
   expect(Object.values(kept(started(administered(first, "other"), "one")))).toEqual(["other", "other"]);
 });
 
-test("a changed password in the variable is applied once", () => {
+test("a changed initial password in the environment is applied once, not at every start", () => {
   const first = started(ClusterImage.empty, "one");
   const second = started(first, "two");
   for (const mechanism of SCRAM_MECHANISMS) expect(kept(second)[mechanism]).not.toBe(kept(first)[mechanism]);
   expect(kept(started(administered(second, null), "two"))).toEqual({});
 });
 
-test("a user that the cluster had before keeps its password, and one with only a quota gets one", () => {
+test("an existing user keeps its password, and a user that has only a quota gets the initial password", () => {
   const before = started(administered(ClusterImage.empty, "other"), "one");
   expect(Object.values(kept(before))).toEqual(["other", "other"]);
   expect(kept(started(administered(before, null), "one"))).toEqual({});

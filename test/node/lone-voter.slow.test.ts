@@ -43,7 +43,7 @@ function probes(absent: readonly number[], everyMs = 3_000) {
   return vigil;
 }
 
-test("a quorum must be impossible for 20 s without interruption, and longer before a first start", () => {
+test("a node stops expecting a quorum after 20 s of continuously missing voters, or later at a first start", () => {
   const looks = (ms: number) => Array.from({ length: ms / 1_000 + 1 }, () => 2);
   expect(waitsInVain(probes(looks(RESTART_MS - 1_000), 1_000), true)).toBe(false);
   expect(waitsInVain(probes(looks(RESTART_MS), 1_000), true)).toBe(true);

@@ -46,7 +46,7 @@ async function factors(client: KafkaClient): Promise<{ readonly [topic: string]:
   return Object.fromEntries(partitions.map(({ topic, replicas }) => [topic, replicas.length]));
 }
 
-test("new topics and the offsets topic follow the broker count, and existing user topics get a note", async () => {
+test("after scaling up, new topics and the offsets topic get more replicas, and older topics get a hint", async () => {
   const growing = hook("after", 0); // The hook starts before any node is listening.
   await start(0, 1);
   expect((await growing).text).toBe("1 voter, 1 broker");

@@ -189,7 +189,7 @@ test("every result matches Kafka's configuration code, except for the deliberate
   expect(DELIBERATE.filter((difference) => !needed.has(difference)).map((difference) => difference.name)).toEqual([]);
 });
 
-test("a default passes its own rule and reads as itself", () => {
+test("every setting's default value passes validation and is parsed unchanged", () => {
   const defaults = [...BROKER_SETTINGS, ...TOPIC_SETTINGS].filter((setting) => setting.default !== null);
   const strange = defaults.filter(
     (setting) => !isDeepStrictEqual(readValue(setting, setting.default ?? ""), { ok: true, text: setting.default }),

@@ -31,7 +31,7 @@ const environment = (variables: Readonly<Record<string, string | undefined>>) =>
   );
 
 describe("properties", () => {
-  test("comments, separators, joined lines and escapes as in Java", () => {
+  test("comments, separators, continuation lines and escapes are parsed as in Java", () => {
     const text = [
       "# a comment \\",
       "! another",

@@ -87,7 +87,7 @@ describe("classic groups", () => {
   });
 });
 
-test("consumer groups: a member that does not revoke is awaited and removed; topics and subscriptions change", async () => {
+test("a consumer group's history records a revocation timeout, and topic and subscription changes", async () => {
   const sim = await GroupSim.started();
   const epochs = new Map<string, number>();
   const beat = async (

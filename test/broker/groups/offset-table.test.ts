@@ -57,7 +57,7 @@ test("the accounted bytes return to zero once all offsets are deleted, after any
   expect(book).toEqual(newOffsetBook());
 });
 
-test("partitions are listed in the order of their first commits, and the highest rank alters no value", () => {
+test("an offset table lists partitions in first-commit order, and keeps values intact past 20,000 entries", () => {
   const table = new OffsetTable();
   const value = { offset: 7n, leaderEpoch: -1, metadata: "", commitMs: 1, expireMs: -1, topicId: null, at: -1 };
   for (const partition of [70, 1, 0, 1, 63]) table.set(partition, value, false);

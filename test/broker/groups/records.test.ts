@@ -70,7 +70,7 @@ describe("records match those of Kafka's coordinator", () => {
       expect(hex(offsetRecord(read.group, read.topic, read.partition, read.value).value)).toBe(line.valueHex);
   });
 
-  test("a group's tombstone", () => {
+  test("a group's tombstone has the same key bytes as in Kafka", () => {
     const line = written.find((one) => one.name === "group-tombstone");
     expect(hex(groupRecord(line?.key.group ?? "", null).key)).toBe(line?.keyHex);
   });

@@ -89,7 +89,7 @@ test("a large group is deleted batch by batch, and no member joins it halfway", 
   expect(await deleteGroups(sim, ["0"])).toEqual(["GROUP_ID_NOT_FOUND"]);
 });
 
-test("a recreated topic inherits no transactional offset even if a failover interrupts the sweep", async () => {
+test("a recreated topic inherits no transactional offset, even if a failover interrupts offset deletion", async () => {
   const sim = await started();
   const producer = new Producer(sim, new TransactionsOf(sim), 1n);
   await producer.committed(7);

@@ -106,7 +106,7 @@ test("a duplicate gets the offsets and the timestamp of the original", () => {
   expect(decide({ known, baseSequence: 3 })).toEqual({ kind: "duplicate", base: 0, last: 0, timestampMs: 9 });
 });
 
-test("a retry is marked as a precaution only if no rejection of the producer is on record", () => {
+test("a forced retry counts as a precaution only if no earlier batch of the producer was rejected", () => {
   expect(decide({ isNewLeader: true })).toMatchObject({ isPrecaution: true });
   expect(decide({ isNewLeader: true, rejected: 4 })).toMatchObject({ isPrecaution: false });
 });

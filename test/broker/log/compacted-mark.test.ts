@@ -90,7 +90,7 @@ test.each([
   expect(log.end).toBeGreaterThan(0);
 });
 
-test("the batches before a torn write are kept, even if the mark is beyond it", async () => {
+test("the batches before a torn write are kept, even if the recorded compacted offset is beyond it", async () => {
   const { sim, machine } = await copied(Buffer.concat([0, 5, 6, 7, 8].map((base) => emptyBatch({ base }))), 9);
   machine.powerLoss("none");
   const positions = [2 * emptyBatch().length + 30];
@@ -118,17 +118,20 @@ test.each([
   { damage: { is: "removed" }, stop: "a kill" },
   { damage: { is: "removed" }, stop: "a clean shutdown" },
   { damage: { is: "unreadable", from: 0, end: 16 }, stop: "a kill" },
-] as const)("copied gaps are not corruption if the mark is $damage.is after $stop", async ({ damage, stop }) => {
-  const { sim, machine, start, log } = await copied(
-    Buffer.concat([0, 5, 6, 9, 10].map((base) => emptyBatch({ base }))),
-    11,
-  );
-  if (stop === "a kill")
-    await sim.run(sim.nowMs + 10_000); // past a checkpoint
-  else await sim.drive(() => log.close().then(() => log.parts.services.checkpoints.saveRecoveryPoints()));
-  machine.crash();
-  machine.disk.damage("/data/t-0/compacted", damage);
-  machine.disk.damage("/data/t-0/leader-epoch-checkpoint", { is: "removed" }); // makes recovery scan all batches
-  const { recovery, repair, end } = await sim.drive(start);
-  expect([recovery.lostBelowDurable, repair.ranges, end]).toEqual([false, [], 11]);
-});
+] as const)(
+  "replicated offset gaps are not corruption if the compacted-offset file is $damage.is after $stop",
+  async ({ damage, stop }) => {
+    const { sim, machine, start, log } = await copied(
+      Buffer.concat([0, 5, 6, 9, 10].map((base) => emptyBatch({ base }))),
+      11,
+    );
+    if (stop === "a kill")
+      await sim.run(sim.nowMs + 10_000); // past a checkpoint
+    else await sim.drive(() => log.close().then(() => log.parts.services.checkpoints.saveRecoveryPoints()));
+    machine.crash();
+    machine.disk.damage("/data/t-0/compacted", damage);
+    machine.disk.damage("/data/t-0/leader-epoch-checkpoint", { is: "removed" }); // makes recovery scan all batches
+    const { recovery, repair, end } = await sim.drive(start);
+    expect([recovery.lostBelowDurable, repair.ranges, end]).toEqual([false, [], 11]);
+  },
+);

@@ -48,20 +48,23 @@ async function withHiddenEnd(logStart: number) {
   return { machine, start, bytes, ...third };
 }
 
-test("a bad sector in deleted records counts as a discard, because it may hide later ones", async () => {
+test("a bad sector in deleted records is reported as discarded data, because it may hide later records", async () => {
   const { directory } = await withHiddenEnd(2);
   expect(directory.crash.discarded).toEqual([{ topicId: TOPIC_ID, partition: 0 }]);
 });
 
-test.each([0, 2])("hidden batches that become readable replace no later ones: log start %i", async (logStart) => {
-  const { machine, start, bytes, log } = await withHiddenEnd(logStart);
-  await write(log, "x", "y", "z");
-  machine.crash();
-  machine.disk.tree.findFile(SEGMENT)?.write(0, [bytes]);
-  const again = await start();
-  const values = recordsOf(readAll(again.log, 2)).map(({ value }) => value);
-  expect(values).toEqual(["x", "y", "z"]);
-});
+test.each([0, 2])(
+  "batches of a bad sector that becomes readable again do not replace newer ones: log start %i",
+  async (logStart) => {
+    const { machine, start, bytes, log } = await withHiddenEnd(logStart);
+    await write(log, "x", "y", "z");
+    machine.crash();
+    machine.disk.tree.findFile(SEGMENT)?.write(0, [bytes]);
+    const again = await start();
+    const values = recordsOf(readAll(again.log, 2)).map(({ value }) => value);
+    expect(values).toEqual(["x", "y", "z"]);
+  },
+);
 
 test("a repair that begins after the log was emptied does not roll the empty segment", async () => {
   const { log } = await setUp().start();

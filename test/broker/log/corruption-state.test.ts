@@ -9,14 +9,14 @@ test.each([
   [8, 5],
   [9, null],
   [10, null],
-])("a torn write ends once the log start offset has passed it: start %i", (start, tornFrom) => {
+])("a log forgets a torn write once the log start offset has passed it: start %i", (start, tornFrom) => {
   expect(recovered([HOLE], start).tornFrom).toBe(tornFrom);
   const running = recovered([HOLE], 0);
   running.raiseStart(start);
   expect(running.tornFrom).toBe(tornFrom);
 });
 
-test("corruption that is found after a deleted hole is not a torn write", () => {
+test("new corruption is not treated as a torn write once an earlier torn range has been deleted", () => {
   const state = recovered([HOLE, { base: 15, next: 16 }], 13);
   expect(state.tornFrom).toBe(5);
   state.truncate(15);

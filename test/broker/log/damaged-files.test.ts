@@ -49,7 +49,7 @@ test("retention keeps the offsets of a missing file that follows an expired segm
   expect(log.start).toBe(log.end);
 });
 
-test("retention keeps the offsets of a lost end, even if the index was rebuilt without them", async () => {
+test("retention keeps a segment that has lost its last batches, even if its time index was rebuilt", async () => {
   const model = await modelOf("plain", "clean stop");
   const [first] = model.batches;
   const path = first?.path ?? "";

@@ -44,7 +44,7 @@ test("buffered bytes are read correctly from any position, across their chunks",
   }
 });
 
-test("a scan adds placeholders in linear time, and a new placeholder replaces any at the same position", async () => {
+test("a file takes placeholder bytes in linear time, and a new placeholder replaces one at its position", async () => {
   const { view } = new Incarnation(new MemoryDisk());
   await view.makeDirectory("logs");
   const file = new FilePool(view, { openFilesMax: 8 }).existing("logs/missing", 1000);

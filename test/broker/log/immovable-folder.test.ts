@@ -104,7 +104,7 @@ describe("a directory that cannot be renamed", () => {
     expect(node.directories.online).toHaveLength(3);
   });
 
-  test("with the copy of an interrupted move becomes a stray", async () => {
+  test("is marked as a stray, with its data, if it holds the partial copy of an interrupted replica move", async () => {
     const { machine, boot, folders } = stage();
     const future = futureName({ topic: "t", partition: 0, topicId: TOPIC_ID });
     machine.disk.replaceFile(`/data/${future}/0.log`, Buffer.from("records"));

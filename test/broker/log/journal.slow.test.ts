@@ -253,7 +253,7 @@ describe("the two journal halves", () => {
     expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
   });
 
-  test("are one file that bcfcd22 can replay, with no deferred segment writes, while rollback is possible", async () => {
+  test("are not used while a rollback is possible: one file in the old format, and no deferred writes", async () => {
     const { machine, open, journalFile } = stage();
     let hasHalves = false;
     const { logs, journal } = await open(2, { journalHasHalves: () => hasHalves });

@@ -77,7 +77,7 @@ describe("transitions", () => {
     expect([offsets(state), bases(state.segments), state.epochs.last]).toEqual([[to, to, to, to, to], [to], -1]);
   });
 
-  test("a swap restarts searches but does not interrupt reads", async () => {
+  test("swapping in a compacted segment invalidates searches in progress, but not reads", async () => {
     const { state } = await threeSegments();
     state.swap(state.segments.slice(0, 2), segment(state, 0, 4));
     expect([bases(state.segments), state.layout, state.cuts, state.tail.find(1)]).toEqual([[0, 4], 1, 0, -1]);

@@ -70,7 +70,7 @@ describe("background I/O pacing", () => {
     ["ample", 4, true, 0, false],
     ["near", 9, true, 0, false],
   ] as const)(
-    "level %s, %i percent free, fsync awaited: %s, %i ms ago: %s",
+    "disk space %s, %i percent free, fsync awaited: %s, %i ms ago; background I/O is paced: %s",
     (level, freeBytes, waits, agoMs, paces) => {
       const pacer = new Pacer(
         { nowMs: () => agoMs, sleep: () => Promise.resolve() },
@@ -186,7 +186,7 @@ describe("deletion while a producer writes", () => {
       expect(await leftovers()).toEqual([]);
     }));
 
-  test("pins a limited number of files", () =>
+  test("keeps only a limited number of files open to free them gradually", () =>
     staged(async ({ world: { disk }, directory }) => {
       const paths = Array.from({ length: PINNED_MAX + 1 }, (_, i) => `/data/extra-${i}`);
       for (const file of paths.map((path) => disk.open(path, { create: true }))) {

@@ -235,7 +235,7 @@ test.each(["nothing", "a restart", "a roll and a restart", "a truncation"])(
   },
 );
 
-test("retention reads every batch of a file that is younger than retention.ms, and so finds a short gap", async () => {
+test("retention keeps a young record that the time index omits, in a file younger than retention.ms", async () => {
   const disk = await stored(1_500, (i) => NOW - 2 * DAY_MS + i);
   const young = await stored(1_500, (i) => (i === 500 ? NOW : NOW - 2 * DAY_MS + i));
   young.damage(`${FIRST}.timeindex`, () => Buffer.from(disk.file(`${FIRST}.timeindex`)));

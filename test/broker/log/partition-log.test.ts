@@ -243,7 +243,7 @@ describe("reading", () => {
     expect(() => log.plan(offset(2), at)).toThrow(LogError);
   });
 
-  test("a plan is full if its size is reached, a batch did not fit, or the data is in a closed segment", async () => {
+  test("a read is marked full if it reaches its size limit, omits a batch, or is from a closed segment", async () => {
     const { log } = await fresh({ segmentBytes: 1000 });
     const bytes = batch({ valueBytes: 200 }).length;
     for (let i = 0; i < 5; i++) append(log, { valueBytes: 200 }); // three in the first segment, two in the newest

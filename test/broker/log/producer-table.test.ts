@@ -46,7 +46,7 @@ test("loading a snapshot does not renew expiry", () => {
   expect([...after.entries()]).toEqual([...before.entries()].filter((_, i) => i % 2 === 1));
 });
 
-test("last-use times, which older builds read as completed transactions, do not block consumers there", () => {
+test("an older build that reads saved last-use times as transactions keeps its last stable offset", () => {
   const producers = filled(3);
   producers.transactions.restoreEnded({ first: 7, marker: 9 });
   const pairs = encodeBatches(producers).subarray(8 + 3 * 33);
@@ -70,7 +70,7 @@ test("expiry pauses between slices, and keeps the producers that write meanwhile
   expect(producers.get(idOf(0))?.batches).toHaveLength(5);
 });
 
-test("a limited description includes every open transaction", () => {
+test("describing producers with a count limit still includes every producer with an open transaction", () => {
   const producers = filled(100);
   for (const i of [4, 99]) producers.apply({ ...header(i), transactional: true }, null, 0);
   expect([...producers.describe(2)].map(({ producerId }) => producerId)).toEqual([4, 98, 99].map(idOf));

@@ -21,7 +21,7 @@ test.each([
   [2048, true],
   [8192, true],
   [8193, false],
-])("%i bytes are copied; from the pool: %s", (bytes, isPooled) => {
+])("a queued batch of %i bytes is copied, and the copy uses a pooled buffer: %s", (bytes, isPooled) => {
   const [pool, received] = [makePool(), Buffer.alloc(bytes, 1)];
   const copy = new BatchBufferPool().copy(pool, received, 1);
   received.fill(2);

@@ -92,7 +92,7 @@ test("creating a directory on a full disk fails with a disk-full error, and leav
 const CASES = KINDS.flatMap((kind) => ["with", "without"].map((ballast) => ({ kind, ballast })));
 
 test.for(CASES)(
-  "$kind: writes wait on a full disk, and a start $ballast ballast frees space",
+  "$kind: writes wait on a full disk, and a restart $ballast a space reserve file can free space",
   async ({ kind, ballast }, context) => {
     const path = await mount(kind);
     if (path === null) return context.skip(`${kind} cannot be mounted here`);

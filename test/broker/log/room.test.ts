@@ -105,7 +105,7 @@ describe("a directory on a small disk", () => {
     expect(told).toEqual(["none", "ample"]);
   });
 
-  test("small files can use the ballast's space, batches cannot, and the ballast is recreated", async () => {
+  test("on a full disk, small files but not batches can use the space reserve file, which is later refilled", async () => {
     const { start, volume, machine } = small(32 * KIB);
     const { log, room, directory } = await start();
     const ballast = () => machine.disk.cached("/data/.ballast")?.length;
@@ -170,7 +170,7 @@ describe("a directory on a small disk", () => {
     await sim.until("it is gone", () => volume.freeBytes > 250 * KIB, 50);
   });
 
-  test("a start on a full disk without ballast removes indexes, and still serves reads", async () => {
+  test("a start on a full disk without a space reserve file removes indexes, and still serves reads", async () => {
     const { start, volume, machine } = small(32 * KIB);
     const first = await start();
     await write(first.log, 30);

@@ -465,7 +465,7 @@ describe("the sync scheduler", () => {
   });
 });
 
-test("requests for the same work share the run that begins after them", async () => {
+test("calls that arrive while a coalesced task is running share its next run", async () => {
   let runs = 0;
   const ends: (() => void)[] = [];
   const work = new CoalescedTask(() => {

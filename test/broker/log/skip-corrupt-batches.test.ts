@@ -163,7 +163,7 @@ test.each(STOPS)(
   },
 );
 
-test("a batch with a suspect leader epoch gets the later of two epochs that a flipped bit explains", async () => {
+test("if a flipped bit fits two original leader epochs, the batch is restored with the later one", async () => {
   const model = await modelOf("plain", "crash");
   const first = model.batches[4] as Batch; // epochs 1, 4, 4 become 1, 5, 4
   const { log, life } = await flipped(model, "crash", first.path, bitOf(first, 15, 0));
@@ -255,7 +255,7 @@ async function withGaps(bases: readonly number[]) {
 }
 
 test.each([false, true])(
-  "a read stops before raised base offsets that two of its later batches overlap, rough: %s",
+  "a read serves no batch whose corrupt base offset overlaps later batches; approximate read: %s",
   async (roughNext) => {
     const { life, log, batches, size, flip } = await withGaps(Array.from({ length: 40 }, (_, i) => 2 * i));
     for (const index of [1, 2]) flip(index, 7, 4); // offsets 2 and 4 become 18 and 20
@@ -276,7 +276,7 @@ test.each([false, true])(
   },
 );
 
-test("without a compaction mark, the last batches of a segment with gaps stay intact after a corrupt one", async () => {
+test("batches with offset gaps after a corrupt batch count as intact, even if no compaction is recorded", async () => {
   const { life, log, size, flip } = await withGaps([0, 1, 5, 6, 9]);
   flip(1, 100, 0);
   const { services, segments } = log.parts.state;

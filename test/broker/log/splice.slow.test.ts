@@ -136,35 +136,38 @@ const plain = () => buildOne({ valueBytes: 380 });
 const tx = () => buildOne({ valueBytes: 380, transactional: true, producer: { id: 7n, epoch: 0, sequence: 0 } });
 const abort = () => buildMarker({ producerId: 7n, producerEpoch: 0, commit: false, coordinatorEpoch: 0 }, NOW);
 
-test.each([/\.log$/, /\./])("an abort survives the repair of the two oldest segments, without %s", async (kinds) => {
-  const batches = [plain(), plain(), tx(), plain(), plain(), abort(), plain(), plain(), plain(), plain()];
-  batches.forEach((one, i) => stampBase(one, 0, { offset: i, epoch: 1 }));
-  const disk = new MemoryDisk();
-  const life = new Incarnation(disk);
-  const directory = await life.open();
-  const first = await openLog(directory, SETTINGS);
-  for (const one of batches) copy(first, one);
-  await synced(first);
-  await turns(200);
-  await first.raiseStart(offset(2)); // as retention does
-  const expected = first.producers.abortedIn(first.start, first.end);
-  const bases = first.segments.map(({ base }) => base);
-  await first.close().then(() => directory.close(-1n));
-  life.kill();
-  const after = disk.afterPowerLoss("everything");
-  for (const name of after.names(FOLDER))
-    if (parseInt(name) < (bases[2] ?? 0) && kinds.test(name)) after.remove(`${FOLDER}/${name}`);
-  const log = await openLog(await new Incarnation(after).open(), SETTINGS);
-  log.repair.isExpected = true;
-  async function* source({ base, next }: CorruptRange) {
-    for (const one of batches.slice(base, next)) yield await Promise.resolve(one);
-  }
-  for (let i = 0; i < 5; i++) for (const { base } of await log.repair.locate()) await log.repair.splice(base, source);
-  await log.repair.replay();
-  await log.repair.finish();
-  expect(expected).toMatchObject([{ firstOffset: 2, lastOffset: 5 }]);
-  expect(log.producers.abortedIn(log.start, log.end)).toEqual(expected);
-});
+test.each([/\.log$/, /\./])(
+  "an aborted transaction stays aborted after the two oldest segments lose files %s and are repaired",
+  async (kinds) => {
+    const batches = [plain(), plain(), tx(), plain(), plain(), abort(), plain(), plain(), plain(), plain()];
+    batches.forEach((one, i) => stampBase(one, 0, { offset: i, epoch: 1 }));
+    const disk = new MemoryDisk();
+    const life = new Incarnation(disk);
+    const directory = await life.open();
+    const first = await openLog(directory, SETTINGS);
+    for (const one of batches) copy(first, one);
+    await synced(first);
+    await turns(200);
+    await first.raiseStart(offset(2)); // as retention does
+    const expected = first.producers.abortedIn(first.start, first.end);
+    const bases = first.segments.map(({ base }) => base);
+    await first.close().then(() => directory.close(-1n));
+    life.kill();
+    const after = disk.afterPowerLoss("everything");
+    for (const name of after.names(FOLDER))
+      if (parseInt(name) < (bases[2] ?? 0) && kinds.test(name)) after.remove(`${FOLDER}/${name}`);
+    const log = await openLog(await new Incarnation(after).open(), SETTINGS);
+    log.repair.isExpected = true;
+    async function* source({ base, next }: CorruptRange) {
+      for (const one of batches.slice(base, next)) yield await Promise.resolve(one);
+    }
+    for (let i = 0; i < 5; i++) for (const { base } of await log.repair.locate()) await log.repair.splice(base, source);
+    await log.repair.replay();
+    await log.repair.finish();
+    expect(expected).toMatchObject([{ firstOffset: 2, lastOffset: 5 }]);
+    expect(log.producers.abortedIn(log.start, log.end)).toEqual(expected);
+  },
+);
 
 test("a flipped bit does not raise the end of a compacted log that was catching up", async () => {
   const disk = new MemoryDisk();

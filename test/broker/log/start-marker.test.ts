@@ -83,7 +83,7 @@ test.each(CASES)("segments deleted by $cause are not missing after a crash at an
   expect([...starts].sort((a, b) => a - b)).toEqual([0, 12]);
 });
 
-test("a log has one marker, until the checkpoint is written", async () => {
+test("on a full disk, one marker file holds the latest log start offset until the checkpoint is written", async () => {
   const { log, machine, markers } = await onFullDisk();
   await log.deleteBelow(offset(3));
   await log.deleteBelow(offset(9));
@@ -93,7 +93,7 @@ test("a log has one marker, until the checkpoint is written", async () => {
   expect([log.durableStart, await markers()]).toEqual([9, []]);
 });
 
-test("a file that is lost after the marker was written is still missing", async () => {
+test("a segment that is lost after the log start marker file was written is reported as missing", async () => {
   const { world, log: before, restart } = await onFullDisk();
   await before.deleteBelow(offset(6));
   await world.disk.unlink("/data/t-0/00000000000000000006.log");
@@ -117,7 +117,7 @@ test("segments without indexes are deleted without a marker, and a power loss le
   }
 });
 
-test("a marker survives a restart on the full disk, but not a reset to a lower offset", async () => {
+test("a log start marker file survives a restart on a full disk, but not a log reset to a lower offset", async () => {
   const { log: before, machine, start, restart } = await onFullDisk();
   await before.deleteBelow(offset(12));
   machine.crash();

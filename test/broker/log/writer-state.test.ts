@@ -28,14 +28,17 @@ test("a batch that is written during a sync is left to the next sync", () => {
   expect(state).toMatchObject({ phase: "idle", syncEnd: 1, syncPosition: 10, groupBytes: 7, unsyncedBytes: 17 });
 });
 
-test("writes during a journal sync stop at the group limit", () => {
+test("writes during a journal sync stop once the unsynced bytes reach the group commit size limit", () => {
   const sizes = [GROUP_MAX_BYTES - 1, GROUP_MAX_BYTES, GROUP_MAX_BYTES + 1];
   expect(sizes.map((bytes) => mayWrite(after([journal, wrote(bytes)])))).toEqual([true, false, false]);
 });
 
-test.each([[[journal]], [[segment]], [pause]])("a late turn in the scheduler changes nothing after %j", (events) => {
-  expect(after([...events, { kind: "queued" }, { kind: "dequeued" }])).toEqual(after(events));
-});
+test.each([[[journal]], [[segment]], [pause]])(
+  "being queued and dequeued by the sync scheduler leaves the writer state unchanged after %j",
+  (events) => {
+    expect(after([...events, { kind: "queued" }, { kind: "dequeued" }])).toEqual(after(events));
+  },
+);
 
 test("a flush and a journal sync finish independently", () => {
   expect(after([journal, flush, { kind: "flush-finished" }]).phase).toBe("journal-sync");
@@ -86,7 +89,7 @@ test.each<[string, ReturnType<typeof nextSync>, WriterEvent[], Partial<LogFacts>
   expect(nextSync(after(events), { ...AWAITED, ...facts })).toBe(expected);
 });
 
-test("only a segment sync removes the marker of lost data", () => {
+test("after data loss, a log syncs its segment instead of the journal until one such sync completes", () => {
   expect(nextSync(after([flush, { kind: "flush-finished" }], true), AWAITED)).toBe("segment");
   expect(nextSync(after([segment, finished], true), AWAITED)).toBe("journal");
 });

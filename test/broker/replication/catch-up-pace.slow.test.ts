@@ -68,7 +68,7 @@ test.each([
   expect(await rejoin(options)).toBeGreaterThan(0);
 });
 
-test("the second copy of a partition is not paced", async () => {
+test("a follower catches up at full speed if the leader has the only other replica", async () => {
   expect(await rejoin({ replicas: [1, 3] })).toBe(0);
 });
 

@@ -95,7 +95,7 @@ test.each(["gzip", "snappy", "lz4", "zstd"] as const)(
   },
 );
 
-test("a rejection says that the registry is off, and `kontiki produce` adds its option", async () => {
+test("a schema rejection says if the registry is disabled, and kontiki produce suggests its schema option", async () => {
   const { send } = await stage(["key", "value"]);
   const advised = async (record: Partial<NewRecord>) => withAdvice((await send(batch([record])))?.message ?? "");
   expect(await advised({ value: PLAIN })).toContain("; use --schema to encode JSON");
@@ -109,7 +109,7 @@ test("a topic without schema validation is appended to immediately, without a re
   expect([admitted, (await done)[0]?.error, registry.calls]).toEqual([null, "NONE", 0]);
 });
 
-test("a request is not admitted before its batch has its offset", async () => {
+test("a connection's next request waits until a batch under schema validation has its offset", async () => {
   const { begin, registry } = await stage();
   registry.subjects.set("3", ["t-value"]);
   await begin(ofIds(1)).done;

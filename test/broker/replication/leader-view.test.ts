@@ -125,7 +125,7 @@ describe("a follower joins the ISR", () => {
     expect(wantedIsr(view, rules({ leaderStart: 4 }))).toEqual([one, two, three]);
   });
 
-  test("C8: not with the broker epoch of an earlier registration (KIP-903)", () => {
+  test("not with the broker epoch of an earlier registration (KIP-903)", () => {
     const view = leader({ isr: [one, two] });
     fetches(view, 2, 10);
     fetches(view, 3, 10, { brokerEpoch: 99n });

@@ -45,7 +45,7 @@ const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[v
 test.each([
   [TAIL_WINDOW_LEVEL, 0.9, 1.15],
   [TAIL_LEVEL, 1.3, 2],
-])("at level %i, a record under load takes %d to %d times as long as a single one", async (level, min, max) => {
+])("at feature level %i, a record under load takes %d to %d times as long as a single one", async (level, min, max) => {
   // Under load a record still waits for a running sync, which takes several milliseconds on the simulated disks.
   const { load } = await stage({ roundTripMs: 100 }, { level });
   const singleMs = median(await load(21, 200, 100));
@@ -83,7 +83,7 @@ test.each([2_000, 100_000])(
   },
 );
 
-test("a follower appends during a stalled sync, within its window, and nothing is committed", async () => {
+test("a follower with a stalled fsync appends a bounded amount of pushed data, and nothing is committed", async () => {
   const { topic, log, load } = await stage({ roundTripMs: 2 });
   const committed = () => cluster.broker(1).manager.replica(topic, 0)?.highWatermark;
   await load(40, 30, 0.5 * MB);
@@ -105,7 +105,7 @@ test("a follower appends during a stalled sync, within its window, and nothing i
   for (let at = 0; at < 80; at++) expect(stored(2, at).equals(stored(1, at)), `offset ${at}`).toBe(true);
 });
 
-test("an incomplete delivery leaves no gap before the deliveries that follow it", async () => {
+test("a truncated push from the leader leaves no gap in the follower's log before later pushes", async () => {
   const { topic, log, load } = await stage({ roundTripMs: 100 });
   const append = log.appendAsFollower.bind(log);
   vi.spyOn(log, "appendAsFollower").mockImplementationOnce((bytes, options) => append(bytes.subarray(0, -1), options));

@@ -158,7 +158,7 @@ test.each([0, 2])("after a rejection, late batches wait until the client retries
   for (const sequence of [oldest, oldest + 1]) expect(await sendOld(sequence)).toBe("NONE");
 });
 
-test("a rejected batch is not overtaken if the broker has too many to remember", async () => {
+test("later batches do not overtake a rejected batch even if the broker's table of rejections is full", async () => {
   const made = (cluster = await HandCluster.make([1]));
   const last = BigInt(REMEMBERED_MAX);
   for (let id = 0n; id <= last; id++) await send(BY_NAME, 0, id);
@@ -250,7 +250,7 @@ test("the lowest rejected sequence is awaited per partition, topic id and epoch,
 test.each([
   [REMEMBERED_MS - 1, [1, null]],
   [REMEMBERED_MS, [null, 1]],
-])("at the size limit, only an entry that has had time for its retry is evicted: %i ms", (ageMs, expected) => {
+])("a full table of rejected batches evicts only entries old enough to have been retried: %i ms", (ageMs, expected) => {
   const { refused, topicId, item, pass } = remembering();
   const last = BigInt(REMEMBERED_MAX);
   for (let id = 0n; id < last; id++) refused.settle(item(1, id), topicId, "NOT_LEADER_OR_FOLLOWER");

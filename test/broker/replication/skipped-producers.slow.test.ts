@@ -62,7 +62,7 @@ test("a follower that retention has overtaken deduplicates retries", async () =>
   expect(await stage.write(1, of(7))).toBe(1);
 });
 
-test("a resume point has the state at its offset, even if later batches have displaced it from memory", async () => {
+test("a producer snapshot for a new replica has the state at its offset, despite many later batches", async () => {
   const stage = await TieredStage.make(UNTIERED, [1]);
   for (let sequence = 0; sequence < 12; sequence++) await stage.write(1, of(7, sequence));
   await stage.deleteRecords(6);

@@ -30,7 +30,7 @@ test("copied batches are all appended, however many slices that takes", async ()
   expect(await manager.appendCopied({ ref, records: copied() }, 10_000)).toMatchObject({ error: "NONE", end: BATCHES });
 });
 
-test("a write between two slices of copied batches rejects the rest", async () => {
+test("a client write in the middle of a time-sliced append of copied batches fails the remaining batches", async () => {
   const { manager, world, produceOne } = await stage();
   const between: Promise<number | undefined>[] = [];
   const task = world.slices.task.bind(world.slices);

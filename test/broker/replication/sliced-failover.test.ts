@@ -34,7 +34,7 @@ test("the old leader resigns immediately, and the new one takes over in slices w
   expect(count(2, "leader")).toBe(PARTITIONS);
 });
 
-test("a replica that waits for its slice applies the newest metadata, and skips outdated epochs", async () => {
+test("a replica whose leader change is still queued applies the newest metadata, and skips older epochs", async () => {
   const { cluster, count } = await stage();
   const led: number[] = [];
   cluster.broker(2).manager.onLeadership("t", (partition, leadership) => leadership !== null && led.push(partition));

@@ -40,7 +40,7 @@ test.each([
   expect(split(batches(count)).sizes).toEqual(sizes);
 });
 
-test("a later piece continues at the end of the previous one, even after a gap, and has its own first epoch", () => {
+test("each piece of a split fetch response continues the previous one, and has its own first epoch", () => {
   const shared = { key: "t/0", highWatermark: 900, logStart: 0, expiredBelow: 7 };
   expect(split([...batches(16), batch(50, 3)]).pieces).toMatchObject([
     { continues: null, reply: { ...shared, first: 0, firstEpoch: 1 } },
@@ -51,7 +51,7 @@ test("a later piece continues at the end of the previous one, even after a gap, 
 test.each([
   ["partial", batch(32).subarray(0, -1)],
   ["malformed", new Uint8Array(100)],
-])("a %s batch is never a piece of its own", (_, last) => {
+])("splitting a fetch response never puts a %s batch into a piece of its own", (_, last) => {
   expect(split([...batches(16), last]).sizes).toEqual([16]);
 });
 
@@ -66,7 +66,7 @@ test("the payload of an error is not split", () => {
   expect(split(batches(17), { error: "OFFSET_MOVED_TO_TIERED_STORAGE" }).sizes).toEqual([17]);
 });
 
-test("a later piece may only be appended, and only while the partition's request is current", () => {
+test("a later piece of a split fetch response is only appended, and only while its request is current", () => {
   const sent = { offset: 0, epoch: 4, lastEpoch: 1, logStart: 0 };
   expect(positionOf(null, sent)).toBe(sent);
   expect(positionOf(32, sent)).toEqual({ ...sent, offset: 32, isUnsynced: true });

@@ -113,7 +113,7 @@ test.each<[string, Situation, number | null]>([
   ],
   ["the leader is slow, and a follower unreachable", { failing: ["1>2", "3>2"], conditions: [[1, "slow"]] }, 3],
   ["the leader is slow below min.insync.replicas", { isr: [1], elr: [2], conditions: [[1, "slow"]] }, null],
-])("the successor if %s", (_, situation, expected) => {
+])("a leader hands over to the expected replica, or to none, if %s", (_, situation, expected) => {
   expect(successor(situation)).toBe(expected);
 });
 
@@ -150,9 +150,12 @@ test.each<[string, Situation, number]>([
   ["is the second copy", { isr: [1], nowMs: 0 }, 10],
   ["is the second copy, but lags too long", { isr: [1], nowMs: 30_000 }, 20],
   ["is down", { isr: [1], nowMs: 0, down: [3] }, 20],
-])("the high watermark if a slow follower outside the ISR %s", (_, situation, expected) => {
-  expect(committed(situation)).toBe(expected);
-});
+])(
+  "the high watermark waits or advances as expected if a slow follower outside the ISR %s",
+  (_, situation, expected) => {
+    expect(committed(situation)).toBe(expected);
+  },
+);
 
 test("a slow follower's lag counts from its first fetch, unless that is later than replica.lag.time.max.ms", () => {
   const at = (nowMs: number, firstFetchMs: number) => committed({ isr: [1, 2], nowMs }, firstFetchMs);
@@ -160,7 +163,7 @@ test("a slow follower's lag counts from its first fetch, unless that is later th
   expect(at(45_000, 30_001)).toBe(20);
 });
 
-test("a leader that is elected or left alone next to a slow follower commits nothing in that step", () => {
+test("the high watermark does not jump when a leader becomes the only ISR member next to a slow follower", () => {
   const [elected, left] = [[1], [1, 2]].map(
     (isr) => leaderIn({ isr, conditions: [[3, "slow"]], view: { minIsr: 1 } }).view,
   ) as [LeaderView, LeaderView];
@@ -169,7 +172,7 @@ test("a leader that is elected or left alone next to a slow follower commits not
   expect([elected.highWatermark, left.highWatermark]).toEqual([10, 10]);
 });
 
-test("nothing is committed without a successor from the ELR, even if min.insync.replicas is lowered", () => {
+test("a leader that is handing over to an ELR member commits nothing, even if min.insync.replicas drops", () => {
   const { view } = leaderIn({ isr: [1], elr: [3] });
   proposeSuccessor(view, nodeId(3));
   view.minIsr = 1;
@@ -177,7 +180,7 @@ test("nothing is committed without a successor from the ELR, even if min.insync.
   expect(view.highWatermark).toBe(10);
 });
 
-test("the controller relays reports only if one is notable, and none while a broker runs an older build", () => {
+test("the controller relays brokers' fsync times only if one is slow, and never with an older broker", () => {
   const [fast, slow] = [99, 100].map((syncMs) => ({ report: { syncMs, unreachable: [] } }));
   const relayed = (...sessions: (object | undefined)[]) =>
     relayedReports(
@@ -189,7 +192,7 @@ test("the controller relays reports only if one is notable, and none while a bro
   expect(relayed(fast, slow, { report: null })).toBeNull();
 });
 
-test("a slow fsync is relayed before its window ends, and ages while the controller holds it", () => {
+test("the controller relays a slow fsync early, and adds the time that it held the report to its age", () => {
   const relayed = (syncMs: number) =>
     relayedReports(
       [[nodeId(1), { report: { syncMs: 2, current: { syncMs, agoMs: 5 }, unreachable: [] }, reportedMs: 100 }]],

@@ -60,7 +60,7 @@ test("a congested connection gets no records until it has drained", async () => 
   expect(link.deliveries).toEqual([[0]]);
 });
 
-test("a follower without a window gets no more of a partition until it has synced the last delivery", async () => {
+test("a follower that grants no flow-control window gets a partition's next push after syncing the last", async () => {
   const { link, append, drain, report } = await stage(1);
   await append(0);
   await drain();
@@ -92,7 +92,7 @@ async function stageWindow() {
   return { ...staged, offer };
 }
 
-test("a partition uses half of the window, and a report commits and frees only the offsets that it covers", async () => {
+test("a partition uses half of the flow-control window; a sync report commits and frees only its offsets", async () => {
   const { offer, report, committed } = await stageWindow();
   expect(await offer(0, 0, 0)).toEqual([0, 0]);
   await report(0, 1);
@@ -100,14 +100,14 @@ test("a partition uses half of the window, and a report commits and frees only t
   expect(await offer(0)).toEqual([0]);
 });
 
-test("a full window leaves each partition one delivery, and a detached slot frees its part", async () => {
+test("a full flow-control window allows one push per partition, and a detached partition frees its share", async () => {
   const { offer, detach } = await stageWindow();
   expect(await offer(0, 0, 1, 1, 2, 2)).toEqual([0, 0, 1, 1, 2]);
   detach(0);
   expect(await offer(2)).toEqual([2]);
 });
 
-test("a follower can withdraw its window", async () => {
+test("a follower that withdraws its flow-control window gets no push until it has synced earlier ones", async () => {
   const { offer, report } = await stageWindow();
   await offer(0, 0, 0);
   await report(0, 1, 0);
@@ -116,14 +116,17 @@ test("a follower can withdraw its window", async () => {
   expect(await offer()).toEqual([0]);
 });
 
-test.each([3, 1.5, NaN])("a report of end %d commits nothing when two records were sent", async (end) => {
-  const { offer, report, committed } = await stageWindow();
-  await offer(0, 0, 0);
-  await report(0, end);
-  expect(committed()).toBe(0);
-});
+test.each([3, 1.5, NaN])(
+  "a follower's report of the invalid end offset %d commits nothing when two records were sent",
+  async (end) => {
+    const { offer, report, committed } = await stageWindow();
+    await offer(0, 0, 0);
+    await report(0, end);
+    expect(committed()).toBe(0);
+  },
+);
 
-test("a backlog fills the window without another append or report", async () => {
+test("a backlog is pushed up to the flow-control window without another append or follower report", async () => {
   const { link, append, drain } = await stage(1, 4 << 20);
   link.isCongested = true;
   for (let i = 0; i < 2; i++) await append(0, 600_000);
@@ -138,7 +141,7 @@ test.each([-1, 0.5, 2, NaN])("a report of the unsent offset %s is not counted an
   expect(committed()).toBe(0);
 });
 
-test("a window that has lost count of a delivery fails an assertion", () => {
+test("a flow-control window whose count of bytes in flight is wrong fails an assertion", () => {
   const window = { grantedBytes: 0, usedBytes: 0 };
   const inFlight = new PushWindow(window);
   inFlight.add(1, 1_000);

@@ -90,7 +90,7 @@ atEachLevel("followers that are in sync", () => {
     expect(attached()).toHaveLength(6);
   });
 
-  test("keep their slots through a long idle period", async () => {
+  test("still get records pushed, without Fetch, after a long idle period", async () => {
     const id = await stage();
     await sleep(40_000);
     expect(await usesFetch(id)).toBe(false);
@@ -99,7 +99,7 @@ atEachLevel("followers that are in sync", () => {
 });
 
 atEachLevel("a slot ends", () => {
-  test("with its leader epoch, and the next slot has another number", async () => {
+  test("when the leader epoch ends, and the partition's next push subscription gets another slot number", async () => {
     const id = await stage();
     await cluster.produce(1, id, ["v"]);
     cluster.elect(id, 1);
@@ -171,7 +171,7 @@ atEachLevel("a leader commits nothing by", () => {
     ["an invalid end offset", { end: 1.5 }],
     ["a log that diverges", { lastEpoch: 7 }],
     ["valid fields (the control case, which commits)", {}],
-  ])("a slot with %s", async (_, wrong) => {
+  ])("a follower's push subscription advances the high watermark only if it is valid: %s", async (_, wrong) => {
     const id = await stage();
     const release = holdSyncs(2);
     await cluster.produce(1, id, ["a", "b"], { acks: 1 });
@@ -194,7 +194,7 @@ atEachLevel("a leader commits nothing by", () => {
     release();
   });
 
-  test("a report of more than it has sent", async () => {
+  test("a leader does not trust a follower that reports more synced records than were pushed to it", async () => {
     const id = await stage({ levels: [level, level] });
     const beyond = level === TAIL_LEVEL ? 1 : 2; // with a window, the second record is sent too
     const marks: number[] = [];

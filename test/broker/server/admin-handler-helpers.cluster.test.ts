@@ -136,7 +136,7 @@ describe("without an authorizer, authorized operations include all operations", 
     });
   });
 
-  test("for existing groups, and always in DescribeTopicPartitions", async () => {
+  test("for existing groups if the request asks for them, and always in DescribeTopicPartitions", async () => {
     await ask(async (client) => {
       const topics = [
         {

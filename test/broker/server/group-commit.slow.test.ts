@@ -116,7 +116,7 @@ test.each([1, 2, 3, 4, 5, 6, 20])(
   },
 );
 
-test("scarce request memory does not make each request wait for a round of its own", async () => {
+test("scarce request memory does not increase the latency of writes under group commit", async () => {
   const { live, warmClient, paced } = await stage(2);
   const client = await warmClient();
   const plentifulMs = await paced(client);
@@ -134,7 +134,7 @@ test("a client that awaits each response is not delayed next to one whose writes
   expect(nextToMs / aloneMs).toBeLessThan(1.15);
 });
 
-test("a write that waits for its round is appended after its client half-closes", async () => {
+test("a write that group commit has delayed is appended even after its client half-closes", async () => {
   const { live, warmClient } = await stage(2);
   const client = await warmClient();
   const delays = vi.spyOn(GroupCommit.prototype, "delayMs");

@@ -42,11 +42,14 @@ test.each<[string, Partial<Waiting>, number, number]>([
   ["a round that lacks one byte", { bytes: ROUND_BYTES - 1 }, 2, 6],
   ["a round with enough bytes", { bytes: ROUND_BYTES }, 2, 0],
   ["a write with another kind of request behind it", { requests: 2, canGrow: false }, 2, 0],
-])("between zones, %s (%j) that arrives after %d ms waits %d ms", (_, waiting, nowMs, expectedMs) => {
-  expect(after(5).delayMs(nowMs, { ...SMALL, ...waiting })).toBe(expectedMs);
-});
+])(
+  "with cross-zone commit latency, %s (%j) that arrives after %d ms is delayed by %d ms",
+  (_, waiting, nowMs, expectedMs) => {
+    expect(after(5).delayMs(nowMs, { ...SMALL, ...waiting })).toBe(expectedMs);
+  },
+);
 
-test("a waiting write keeps waiting after the previous write's response, and its whole round begins together", () => {
+test("a delayed write stays delayed after the previous response, and starts with the writes behind it", () => {
   const policy = after(5);
   expect(policy.delayMs(2, SMALL)).toBe(6);
   expect(policy.delayMs(6, { ...SMALL, requests: 3, inFlight: 0 })).toBe(2);
@@ -63,7 +66,7 @@ test.each([
   expect(policy.delayMs(2, SMALL)).toBe(expectedMs);
 });
 
-test("a connection that never has more than a round outstanding waits only for a rare trial", () => {
+test("a connection that gains nothing from delayed writes is delayed only for an occasional probe", () => {
   const policy = after(5);
   let [nowMs, waits] = [0, 0];
   for (let i = 0; i < CREDIT.rounds + 3 * (CREDIT.requestsPerTrial + 1); i++) {
@@ -75,7 +78,7 @@ test("a connection that never has more than a round outstanding waits only for a
   expect(waits).toBe(CREDIT.rounds + 3);
 });
 
-test("stalls do not enable waiting on a fast network, and one fast commit ends it", () => {
+test("stalled commits do not enable write delays on a fast network, and one fast commit disables them", () => {
   const policy = after(1);
   for (let i = 0; i < 10; i++) policy.onCommit(5_000, SYNC_MS);
   expect(policy.isActive).toBe(false);

@@ -29,7 +29,10 @@ test.each([
   ["machine", "172.17.0.1", "172.17.0.2", "172.17.0.2"],
   ["machine", "192.0.2.1", "172.17.0.2", null],
   ["pod", "192.0.2.1", "172.17.0.2", "172.17.0.2"],
-] as const)("in a %s, from %s to %s: %s", (place, from, to, host) => expect(told(place, from, to)).toBe(host));
+] as const)(
+  "a broker in a %s advertises to a client from %s that connected to %s the host %s",
+  (place, from, to, host) => expect(told(place, from, to)).toBe(host),
+);
 
 test("with TLS the advertised host is the SNI name, never an address that the certificate may lack", () => {
   const tls = { subject: null };

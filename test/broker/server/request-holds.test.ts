@@ -89,7 +89,7 @@ test("no request waits for followers, or below min.insync.replicas", async () =>
   }
 });
 
-test("a stalled fsync delays one request, not each", async () => {
+test("a stalled fsync delays only the first request that waits for it, and not later requests", async () => {
   const { client, durationMs } = await setUp(3 * HOLD_MS.commit);
   await client.produce("a", 10, ONE);
   expect((await durationMs(() => endOffset(client, "a"))) / HOLD_MS.commit).toBeCloseTo(1, 1);

@@ -34,7 +34,7 @@ describe("starting requests", () => {
     expect(begin(q).frame).toBe("b");
   });
 
-  test("no more requests are in flight than there are slots", () => {
+  test("a connection has no more requests in flight than its configured limit", () => {
     const q = queue({ slots: 2, waitingBytes: 100 });
     for (const frame of ["a", "b", "c"]) q.push(frame);
     for (let i = 0; i < 2; i++) q.admit(begin(q).slot);

@@ -62,7 +62,7 @@ test("requests of one tick cannot claim the same bytes", () => {
   expect([1, 2].map(() => first.admit("new", LIMIT / 5, null))).toEqual([true, false]);
 });
 
-test("state that was loaded above the limit has a bounded reserve for upkeep", () => {
+test("a shard that was loaded above the memory limit cannot grow, but has a bounded reserve for updates", () => {
   const { fill, first, share } = broker(3, () => true, LIMIT / 25);
   expect(first.fits("growth", 1)).toBe(false);
   fill("upkeep");

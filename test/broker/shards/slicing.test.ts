@@ -8,7 +8,7 @@ import { GroupSim } from "../groups/sim.js";
 import { Partition, SimTime } from "../groups/world.js";
 import { turnCounter } from "./turn-counter.js";
 
-test("fifty shards load with four read buffers and one slice per turn, even after reads that never return", async () => {
+test("fifty shards load in time slices with four read buffers, even after reads that never return", async () => {
   const time = new SimTime();
   const world = time.world();
   const partition = new Partition(world.clock);

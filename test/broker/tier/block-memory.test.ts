@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { BlockMemory } from "../../../src/broker/tier/block-memory.js";
 
-test.each([0, 1, 2])("a block is freed only by its last holder, number %i", (last) => {
+test.each([0, 1, 2])("a cached block's memory is freed only when its last holder releases it: holder %i", (last) => {
   const bytes = new Uint8Array(2 ** 20);
   const memory = new BlockMemory(bytes.buffer);
   const lend = () => memory.lend({ parts: [bytes.subarray(1)], release: () => undefined });

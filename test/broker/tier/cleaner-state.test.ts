@@ -48,11 +48,11 @@ test.each<[string, number | null]>([
   ["!xwwww", null],
   ["x!wwww", null],
   ["w!ccccw", null],
-])("after the rounds %s, the garbage of round %s may be deleted", (steps, round) => {
+])("after the cleaner history %s, objects that were garbage in cleaner pass %s may be deleted", (steps, round) => {
   expect(deletableRound(steps)).toBe(round);
 });
 
-test("a confirmation expires", () => {
+test("an operator's confirmation to delete objects from a full bucket expires", () => {
   expect(deletableRound(`!${"w".repeat(CONFIRMED_ROUNDS - 1)}`)).not.toBeNull();
   expect(deletableRound(`!${"w".repeat(CONFIRMED_ROUNDS)}`)).toBeNull();
 });

@@ -53,25 +53,28 @@ test("disabling is rejected while a replica is out of sync", async () => {
 });
 
 // The replica returns at different times between two sweeps, because a sweep may remove the marker.
-test.each([0, 200, 400, 600, 800])("a later leader aligns a replica that was down for long: %i ms", async (extraMs) => {
-  const stage = await unequalReplicas();
-  const { coordination } = stage.services(2);
-  // simulates a crash before the log start offset is saved
-  stage.replica(1).log.raiseStart = () => new Promise(() => undefined);
-  await stage.alter(DISABLED);
-  stage.down(3);
-  await stage.inSync(2);
-  stage.kill(1);
-  await stage.leads(2);
-  await stage.sim.sleep(20 * DELAY_MS + extraMs);
-  expect(startsOf(stage, [1, 2])).toEqual([0, 0]);
-  stage.cluster.node(3).start();
-  await stage.inSync(3);
-  await aligned(stage);
-  await stage.until("the marker is gone", () => coordination.image.tiers.tombstones.size === 0);
-});
+test.each([0, 200, 400, 600, 800])(
+  "after tiering is disabled, a new leader aligns the log start of a long-offline replica: %i ms",
+  async (extraMs) => {
+    const stage = await unequalReplicas();
+    const { coordination } = stage.services(2);
+    // simulates a crash before the log start offset is saved
+    stage.replica(1).log.raiseStart = () => new Promise(() => undefined);
+    await stage.alter(DISABLED);
+    stage.down(3);
+    await stage.inSync(2);
+    stage.kill(1);
+    await stage.leads(2);
+    await stage.sim.sleep(20 * DELAY_MS + extraMs);
+    expect(startsOf(stage, [1, 2])).toEqual([0, 0]);
+    stage.cluster.node(3).start();
+    await stage.inSync(3);
+    await aligned(stage);
+    await stage.until("the marker is gone", () => coordination.image.tiers.tombstones.size === 0);
+  },
+);
 
-test("a follower's log start offset is ignored without the marker", async () => {
+test("a leader ignores a follower's log start offset unless tiering was just disabled for that topic", async () => {
   const stage = await TieredStage.make();
   await stage.create("plain", {}, [1, 2]);
   await stage.write(3, { topic: "plain" });
@@ -88,21 +91,24 @@ test.each([
   ["later records, after the alignment", 16, "aligned"],
   ["later records, before the alignment", 16, "immediately"],
   ["uploaded records, while another follower is down", 8, "down"],
-] as const)("a follower's own deletion stays local: %s", async (_, below, when) => {
-  const stage = await TieredStage.make({ "local.retention.bytes": "-2" });
-  await stage.write(13);
-  await stage.until("the segments are uploaded", () => stage.row.end === 12);
-  await stage.alter(DISABLED);
-  if (when === "down") stage.down(2);
-  await stage.write(4);
-  if (when !== "immediately") await stage.sim.sleep(DELAY_MS);
-  await stage.replica(3).log.deleteBelow(offset(below)); // simulates the deletion that a full disk triggers
-  await stage.write(1);
-  await stage.sim.sleep(DELAY_MS);
-  expect(startsOf(stage, [1, 3])).toEqual([0, below]);
-});
+] as const)(
+  "after tiering is disabled, a follower's own deletion does not move the leader's log start: %s",
+  async (_, below, when) => {
+    const stage = await TieredStage.make({ "local.retention.bytes": "-2" });
+    await stage.write(13);
+    await stage.until("the segments are uploaded", () => stage.row.end === 12);
+    await stage.alter(DISABLED);
+    if (when === "down") stage.down(2);
+    await stage.write(4);
+    if (when !== "immediately") await stage.sim.sleep(DELAY_MS);
+    await stage.replica(3).log.deleteBelow(offset(below)); // simulates the deletion that a full disk triggers
+    await stage.write(1);
+    await stage.sim.sleep(DELAY_MS);
+    expect(startsOf(stage, [1, 3])).toEqual([0, below]);
+  },
+);
 
-test("a later leader does not align the replicas again", async () => {
+test("once disabling has aligned the replicas' log start offsets, a new leader does not align them again", async () => {
   const stage = await TieredStage.make({ "local.retention.bytes": "-2" });
   await stage.write(13);
   await stage.until("the segments are uploaded", () => stage.row.end === 12);

@@ -115,7 +115,7 @@ test("a follower that loses power at any step of its restart ends up with the pr
   }
 });
 
-test("a foreign claim suspends deletion, but not uploads", async () => {
+test("another cluster's ownership claim in the bucket suspends object deletion, but not uploads", async () => {
   const stage = await TieredStage.make();
   const claim = await stage.until("there is a claim", () =>
     stage.bucket.keys().find((key) => key.includes("/claims/")),
@@ -300,7 +300,7 @@ test("a full disk keeps uploaded segments until their leader epochs can be saved
   ).toEqual([{ epoch: 0, start: 0 }]);
 });
 
-test("a claim stops a sweep that is already running", async () => {
+test("another cluster's ownership claim in the bucket stops an object deletion that is already running", async () => {
   const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [1]);
   await stage.write(100);
   await stage.offloaded();

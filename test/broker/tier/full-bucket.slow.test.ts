@@ -15,7 +15,7 @@ async function fullBucket(records = 13) {
   return { stage, heal, cleaner: stage.services(1).tier.cleaner };
 }
 
-test("a full bucket is freed only after a confirmation, and without a new manifest", async () => {
+test("objects in a full bucket are deleted only after an operator confirms, and without a new manifest", async () => {
   const { stage, heal, cleaner } = await fullBucket();
   const { manifest } = stage.row;
   await stage.deleteRecords(8);
@@ -38,7 +38,7 @@ test("a full bucket is freed only after a confirmation, and without a new manife
   expect(await stage.read(8)).toEqual(range(8, 17));
 });
 
-test("a confirmation does not shorten the delay, and ends once claims are written again", async () => {
+test("confirming deletion from a full bucket keeps the deletion delay, and lapses once writes work again", async () => {
   const { stage, heal, cleaner } = await fullBucket();
   await cleaner.confirmDeletion(false);
   await stage.deleteRecords(4);
@@ -50,7 +50,7 @@ test("a confirmation does not shorten the delay, and ends once claims are writte
   expect(await cleaner.confirmDeletion(false)).toEqual({ state: "claiming", writeError: null });
 });
 
-test("a confirmation does not override a foreign claim", async () => {
+test("confirming deletion from a full bucket does not override another cluster's ownership claim", async () => {
   const { stage, cleaner } = await fullBucket();
   await cleaner.confirmDeletion(false);
   const claim = stage.bucket.keys().find((key) => key.includes("/claims/")) ?? "";
@@ -61,7 +61,7 @@ test("a confirmation does not override a foreign claim", async () => {
   expect(stage.keys(".log")).toHaveLength(3);
 });
 
-test("segments expire behind a page that the manifest still lists", async () => {
+test("expired segments are deleted from a full bucket even while the manifest still lists their page", async () => {
   const { stage, cleaner } = await fullBucket(4 * 140 + 1);
   expect(stage.keys(".page")).toHaveLength(1);
   await cleaner.confirmDeletion(false);

@@ -57,7 +57,7 @@ test("segments before a lost one are not uploaded again", async () => {
   expect(stage.keys(".log")[0]).toBe(first);
 });
 
-test("a lost segment does not hide a lost producer state, which keeps the earlier segments on the disks", async () => {
+test("if a segment and the producer state are lost from the bucket, earlier segments are uploaded again", async () => {
   const stage = await TieredStage.make(KEPT);
   for (const count of [5, 4, 4]) await uploaded(stage, count);
   const [first, second = ""] = stage.keys(".log");
@@ -91,7 +91,7 @@ test.each([".manifest", ".page"])("a lost %s is rebuilt from the indexes", async
   await expectReadableFromBucket(stage, [1]);
 });
 
-test("a manifest is not rebuilt over a gap, and the advice deletes no later record", async () => {
+test("a lost manifest is not rebuilt over a missing segment, and the advised fix deletes no later record", async () => {
   const stage = await TieredStage.make({}, [1]);
   for (const count of [5, 4, 4, 4]) await uploaded(stage, count);
   await stage.offloaded();
@@ -192,7 +192,7 @@ test("a follower that was down does not discard the last copy to catch up", asyn
   await stage.inSync(2);
 });
 
-test("an urgent deletion keeps segments whose objects are lost, and trusts the row only during an outage", async () => {
+test("an urgent local deletion spares segments lost from the bucket; only in an outage it trusts metadata", async () => {
   const stage = await TieredStage.make(KEPT, [1, 2]);
   for (const count of [5, 4, 4]) await uploaded(stage, count);
   const confirmed = () => stage.services(2).tier.confirmUploaded(stage.replica(2), 12);

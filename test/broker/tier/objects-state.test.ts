@@ -8,17 +8,17 @@ const found: ObjectsEvent = { is: "checked", upTo: 100, loss };
 const after = (...events: readonly ObjectsEvent[]) => events.reduce<ObjectsState>(nextObjectsState, { name: "intact" });
 const row = { ...EMPTY_ROW, start: 10, end: 100 };
 
-test("one check stops local deletion at a loss, and a second confirms it", () => {
+test("one check that finds an object missing stops local deletion there, and a second confirms the loss", () => {
   expect([after(found).name, after(found, found).name]).toEqual(["suspected", "lost"]);
   expect([after(), after(found)].map((state) => presentEnd(row, state))).toEqual([100, 40]);
 });
 
 test.each<ObjectsEvent>([{ is: "check-failed" }, { is: "uploaded-again" }, { is: "checked", upTo: 40, loss: null }])(
-  "%j is no evidence that lost objects exist",
+  "the event %j does not make lost objects count as present again",
   (event) => expect(presentEnd(row, after(found, found, event))).toBe(40),
 );
 
-test("a check that covers a loss ends it", () => {
+test("objects count as intact again once a check of the lost range finds nothing missing", () => {
   expect(after(found, found, { is: "checked", upTo: 50, loss: null })).toEqual({ name: "intact" });
 });
 

@@ -79,7 +79,7 @@ test.each([
   ["alone", 1_000],
   ["next to a slow one", 3_500],
   ["after one that has left", 1_300],
-])("a fast replay is fast %s", async (company, maxMs) => {
+])("a fast consumer replays from the bucket quickly, with few extra downloads: %s", async (company, maxMs) => {
   const { stage, topics, replay, ratio } = await start([24, ...twelve.slice(4)]);
   const [own, others] = [topics.slice(0, 1), topics.slice(1)];
   const slow = company === "next to a slow one" ? replay(others, SMALL, 300) : null;
@@ -99,7 +99,7 @@ test("a fast replay of more partitions than the cache has blocks uses all of the
   expect(ratio()).toBeLessThan(1.05);
 });
 
-test("a fast replay is never further ahead than it has read", async () => {
+test("read-ahead from the bucket never exceeds the amount that a fast consumer has already read", async () => {
   const { stage } = await start([40]);
   const { bucket } = stage.services().tier;
   bucket.share.limitBytes = (64 * BLOCK_BYTES) / MEMORY.blocks;
@@ -111,7 +111,7 @@ test("a fast replay is never further ahead than it has read", async () => {
   expect(stage.requests.filter((request) => request.range).length).toBeLessThanOrEqual(2 * blocks);
 });
 
-test("a consumer that seeks is not kept waiting by the blocks that it has left", async () => {
+test("a consumer that seeks is not delayed by cached blocks from its earlier position", async () => {
   const { stage, topics } = await start(twelve.slice(4));
   const connection = {};
   await stage.fetch(Object.fromEntries(topics.map((topic) => [topic, 0])), SMALL, connection);

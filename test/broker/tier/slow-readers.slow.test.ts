@@ -16,7 +16,7 @@ test("a slow consumer whose local partition always has records also receives tho
   expect(found?.bytes).toBeGreaterThan(0);
 });
 
-test("readers that stay within their blocks do not keep the memory from another reader", async () => {
+test("readers that hold cached blocks do not starve another reader when the cache memory is full", async () => {
   const stage = await TieredStage.make({ "internal.segment.bytes": String(BLOCK_BYTES) }, [1]);
   const count = Math.ceil((stage.services().tier.bucket.share.limitBytes * MEMORY.blocks) / 1e6) + 1;
   await stage.write(2 * count + 1, { bytes: 500_000 });

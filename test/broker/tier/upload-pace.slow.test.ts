@@ -11,9 +11,12 @@ test.each([
   { isPacing: true, readBytes: 200, pauseMs: 32 },
   { isPacing: true, readBytes: 201, pauseMs: 32 },
   { isPacing: false, readBytes: 201, pauseMs: 0 },
-])("with pacing $isPacing, $readBytes bytes read and 100 newer, the pause is $pauseMs ms", ({ pauseMs, ...facts }) => {
-  expect(uploadPauseMs(BLOCK_BYTES, { ...facts, newerBytes: 100 })).toBe(pauseMs);
-});
+])(
+  "with pacing $isPacing, $readBytes bytes read and 100 appended, an upload pauses $pauseMs ms",
+  ({ pauseMs, ...facts }) => {
+    expect(uploadPauseMs(BLOCK_BYTES, { ...facts, newerBytes: 100 })).toBe(pauseMs);
+  },
+);
 
 /** @returns the time between the first and the last data object of one segment */
 async function uploadMs(newerRecords: number, idleMs: number): Promise<number> {

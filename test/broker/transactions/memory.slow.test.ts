@@ -77,7 +77,7 @@ test("a job that takes a new id for each checkpoint is rejected, and other appli
   expect(await begin("one more id")).toEqual({ ok: false, error: RETRY });
 });
 
-test("lists that exceed the memory for requests and responses are complete, and are built one at a time", async () => {
+test("ListTransactions responses above the memory budget are complete, and are built one at a time", async () => {
   await start();
   const count = 1 + (await fill());
   const list = async () => {

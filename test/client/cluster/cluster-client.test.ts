@@ -111,7 +111,7 @@ test("each leader gets one request for all of its partitions", async () => {
   ]);
 });
 
-test("callers on the same lane share a connection, and different lanes do not", async () => {
+test("callers share a broker connection unless they request different connection numbers", async () => {
   const cluster = open();
   await cluster.lookUp([]);
   const [a, b, c] = await Promise.all([cluster.connection(2), cluster.connection(2), cluster.connection(2, 1)]);
@@ -169,7 +169,7 @@ test("a rejection carries its code, the missing permission and the cluster, whic
   });
 });
 
-test("the same fault is worded by the caller that displays it", async () => {
+test("a connection failure has the same fault code for all callers, but each caller words its message", async () => {
   await set(1, "dead");
   const errorOf = (more: Partial<ConnectOptions>) =>
     open(undefined, more)

@@ -25,7 +25,7 @@ test.each([
   ["an older epoch", ID, [2, 4], 1],
   ["an older epoch of a topic made anew", OTHER, [2, 0], 2],
   ["a partition that lost its leader", ID, [-1, 6], null],
-] as const)("after %s", (_, id, next, leader) => {
+] as const)("the cached partition leader is correct after a Metadata response with %s", (_, id, next, leader) => {
   const metadata = new ClusterMetadata();
   metadata.update(response(ID, [[1, 5]]));
   metadata.update(response(id, [next]));

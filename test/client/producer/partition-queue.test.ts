@@ -67,14 +67,14 @@ test("a batch is halved, not resent forever, if the leader blames a record that 
   expect(next(lane)).toEqual({ records: 2, sequence: 0 });
 });
 
-test("an error that is not about records is returned to the caller, and leaves no line in doubt", () => {
+test("an error that is not about records goes to the caller, and its input lines count as not written", () => {
   const lane = laneOf(2);
   next(lane);
   expect(lane.rejected({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
   expect(numbers(lane.abandon().inDoubt)).toEqual([]);
 });
 
-test("the lines of a resent batch stay in doubt, because the unanswered first attempt may have succeeded", () => {
+test("a resent batch that is rejected has an unknown outcome, since its first attempt may have succeeded", () => {
   const lane = laneOf(2);
   next(lane);
   next(lane);

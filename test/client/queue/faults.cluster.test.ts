@@ -31,7 +31,7 @@ test("one expired lock does not fail the other acknowledgements in the same requ
   expect(early.signal.reason).toMatchObject({ code: "lock-lost" });
 });
 
-test("a loop follows a moved, killed or frozen leader, and notifies the job in progress", async () => {
+test("a queue consumer follows a moved, killed or frozen leader, and notifies the job in progress", async () => {
   const kafka = await cluster({ nodes: 3, settings: QUICK });
   const { topic, group, take } = await jobs(kafka, numbers(2), { replicas: 3 });
   const { next } = take({ prefetch: 0 });

@@ -48,7 +48,7 @@ test("with all defaults no job is lost to a minute's outage", async () => {
   await expect.poll(() => done.size, SOON).toBe(20);
 });
 
-test("delayed jobs do not block other jobs, however many there are, and outlast their worker", async () => {
+test("any number of jobs awaiting a retry block no other job, and stay delayed after their worker closes", async () => {
   const kafka = await cluster({ settings: QUICK });
   const settings = { "share.partition.max.record.locks": "100" };
   const { topic, worker, rest } = await jobs(kafka, ["bad"], { settings });
@@ -84,7 +84,7 @@ test("a timed-out job is delayed too, and its last delivery is discarded without
   expect(await partitionsOf(kafka, group)).toMatchObject([{ startOffset: 2, lag: 0 }]);
 });
 
-test("a worker that stops releases its partitions immediately, and keeps its lock", async () => {
+test("a stopping worker releases its partitions immediately, but keeps the lock on its current job", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, group, worker } = await jobs(kafka, ["long"], { partitions: 2 });
   const stop = new AbortController();

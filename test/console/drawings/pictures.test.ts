@@ -118,10 +118,13 @@ test.each([
   [{ leader: 2 }, "down", "has lost its leader,"],
   [{ role: "candidate" }, {}, "has not won its election in time,"],
   [{}, {}, "has no leader,"],
-] as const)("a pre-candidate that was %j, next to %j, %s", (was, other, cause) => {
-  const [caption] = captionsOf(quorum(was, other), quorum({ role: "pre-candidate" }, other));
-  expect(caption?.text).toContain(`Node 1 ${cause} and requests pre-votes`);
-});
+] as const)(
+  "the caption for a pre-candidate that was %j, with a peer that is %j, says that it %s",
+  (was, other, cause) => {
+    const [caption] = captionsOf(quorum(was, other), quorum({ role: "pre-candidate" }, other));
+    expect(caption?.text).toContain(`Node 1 ${cause} and requests pre-votes`);
+  },
+);
 
 describe("over time", () => {
   const look = (atMs: number, spans: readonly Span[] | Absence): QuorumView =>

@@ -52,7 +52,7 @@ test.each([
   expect(readings.map((one) => `${one.type} ${one.digits}`).join(", ")).toBe(expected);
 });
 
-test("a list shows an id as its number, and a hash or a flag in hex", () => {
+test("the record list shows a binary id as a number, but not bytes that look like a hash or a flag", () => {
   const likely = ["0020000000000001", "ffffffff", "9b7c3a1f", "0001"].map((one) => Buffer.from(one, "hex"));
   expect(likely.map((one) => likelyNumberOf(one)?.digits)).toEqual(["9007199254740993", "-1", undefined, undefined]);
 });

@@ -147,7 +147,7 @@ test("a user without permissions can list and change nothing, and an authorized 
   expect(await preview("add-acls", { ...right, principal: "*", permission: "deny" })).toMatchObject({ notes: [] });
 });
 
-test("these changes are rejected if changes are disabled, or behind a proxy without authentication", async () => {
+test("administration is rejected if changes are disabled, or behind a proxy without authentication", async () => {
   const off = new Browser(await otherConsole({ logins: ["PLAIN"], changes: false }));
   expect((await off.logIn("admin")).json).toMatchObject({ allowsAdministration: false });
   await expectAllRefused(off, "changes are disabled");

@@ -72,7 +72,7 @@ test("a schema is checked before it is added, and the audit log has its subject 
   expect((await change("add-schema", list)).summary).toContain("Version 1 of lists");
 });
 
-test("JSON is encoded as the previewed command does it, and other records for a topic with a subject get a warning", async () => {
+test("console and CLI encode JSON alike, and a record that bypasses its topic's schema gets a warning", async () => {
   const [id, keyId] = [await add("sales-value", row()), await add("sales-key", '"string"')];
   const form = record("sales", json('{"cents": 9007199254740993}'), { key: json("k") });
   const { command, notes, plan } = await preview("produce-record", form);
@@ -96,7 +96,7 @@ test("JSON is encoded as the previewed command does it, and other records for a 
   expect(await post("produce-record", { ...form, plan })).toMatchObject(refused(422, "preview it again"));
 });
 
-test("an edited record keeps its version unless a subject is named, and loses a stale id header", async () => {
+test("an edited record keeps its schema version unless a subject is given, and drops a stale id header", async () => {
   const [first, second] = [await add("edits-value", row()), await add("edits-value", row(NOTE))];
   const headers = [{ name: "__value_schema_id", value: { as: "hex", text: first } }];
   await produced(record("edits", { as: "hex", text: "02" }, { headers }));
@@ -108,7 +108,7 @@ test("an edited record keeps its version unless a subject is named, and loses a 
   expect((await kafka.records("edits")).map((one) => Object.keys(one.headers).length)).toEqual([1, 1, 0, 0]);
 });
 
-test("a Protobuf record is shown with its message, and an edit that drops unknown fields must be confirmed", async () => {
+test("a Protobuf record shows its message type, and an edit that drops unknown fields must be confirmed", async () => {
   const id = await add(
     "shapes-value",
     'syntax = "proto3"; message A { int32 n = 1; } message B { int32 n = 1; }',

@@ -285,7 +285,7 @@ describe("calls", () => {
   });
 });
 
-test("without a cluster, the console serves its fixed data", async () => {
+test("without a cluster, the console serves only the static data that it was started with", async () => {
   const { browser } = await open({ fixed: { recording: { seed: 7 } } }, []);
   expect((await browser.get("/api/session")).json).toMatchObject({ hasCluster: false, needsLogin: false });
   expect((await browser.get("/api/recording")).json).toEqual({ seed: 7 });

@@ -141,7 +141,7 @@ test("a broker whose stream ends while it waits for an election has no session",
   expect(sessions.has(nodeId(1))).toBe(false);
 });
 
-test("a registration that is identified by its epoch is complete, even if the broker still reports lost logs", async () => {
+test("repeating a registration with the same epoch writes no record, even if it reports lost logs", async () => {
   const model = new Model();
   const { committed, register } = controllerOf(model);
   const epoch = 77n;

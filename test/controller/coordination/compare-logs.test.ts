@@ -128,7 +128,7 @@ describe("a log comparison", () => {
     expect([cluster.p.elr.length, cluster.image.uncleanElections]).toEqual([1, 0]);
   });
 
-  test("clears the marks of the longest logs only", () => {
+  test("marks only the replicas with the longest log as checked after their crash", () => {
     const [equal, shorter] = [afterOutage(), afterOutage()];
     for (const cluster of [equal, shorter]) cluster.crash(3);
     equal.compare({ 2: [1, 9], 3: [1, 9] });
@@ -208,7 +208,7 @@ describe("a replica that was eligible until it reported a loss", () => {
     expect(leaders).toEqual([leader, leaderIfDiscarded]);
   });
 
-  test("leaves the other eligible when it leads", () => {
+  test("becomes leader if its log is longer, and the other replica stays in the ELR", () => {
     const cluster = afterLoss();
     cluster.compare({ 2: [1, 8], 3: [1, 9] });
     expect(cluster.p).toMatchObject({ isr: [3], elr: [2], recovering: false, unchecked: { replicas: [2] } });
@@ -217,16 +217,19 @@ describe("a replica that was eligible until it reported a loss", () => {
   test.each([
     ["it did not", [], "2"],
     ["it did", "all", "3"],
-  ] as const)("leads again with an unrepaired range only if the other discarded data: %s", (_, discarded, leader) => {
-    const cluster = afterOutage(discarded);
-    const ends: Ends = { 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
-    cluster.crash(3, "all");
-    cluster.lose(3);
-    expect(cluster.compare(ends)).toBe("3");
-    expect(cluster.p.unchecked).toEqual({ replicas: [2], hasDiscarded: discarded === "all" });
-    cluster.lose(3);
-    expect(cluster.compare(ends)).toBe(leader);
-  });
+  ] as const)(
+    "is re-elected with a corrupt offset range only if the other replica discarded data: %s",
+    (_, discarded, leader) => {
+      const cluster = afterOutage(discarded);
+      const ends: Ends = { 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
+      cluster.crash(3, "all");
+      cluster.lose(3);
+      expect(cluster.compare(ends)).toBe("3");
+      expect(cluster.p.unchecked).toEqual({ replicas: [2], hasDiscarded: discarded === "all" });
+      cluster.lose(3);
+      expect(cluster.compare(ends)).toBe(leader);
+    },
+  );
 
   test("is awaited until the timeout, and never leads without a comparison", () => {
     expect(afterLoss().compare({ 2: [1, 8] }, 9_999)).toBe("waiting");
@@ -294,7 +297,7 @@ describe("no comparison is needed", () => {
     expect(withLeader().p.leader).toBe(3);
   });
 
-  test("once the other has lost its disk", () => {
+  test("once the other eligible replica has lost its disk", () => {
     const cluster = afterOutage();
     cluster.register(3, { disk: 1 });
     expect(cluster.p.leader).toBe(2);
@@ -321,7 +324,7 @@ describe("no comparison is needed", () => {
   });
 });
 
-describe("an unchecked replica is not elected", () => {
+describe("a crashed replica whose log has not been compared is not elected", () => {
   const reassign = (cluster: Cluster) =>
     cluster.admin({
       kind: "reassign-partitions",
@@ -362,7 +365,7 @@ describe("an unchecked replica is not elected", () => {
   });
 });
 
-describe("the unchecked mark", () => {
+describe("the mark on a crashed replica whose log has not been compared", () => {
   test("ends when the replica rejoins the ISR", () => {
     const cluster = withLeader();
     cluster.propose(2, 3);
@@ -371,7 +374,7 @@ describe("the unchecked mark", () => {
     expect(cluster.p.leader).toBe(2);
   });
 
-  test("names the replicas that discarded nothing, in records and snapshots, until they do", () => {
+  test("records which replicas have discarded no data, even across a snapshot, until they discard some", () => {
     const cluster = afterOutage();
     cluster.crash(3, "all");
     const loader = new SnapshotLoader();

@@ -95,7 +95,7 @@ test("a broker registers as cordoned from its static configuration, and a dynami
   });
 });
 
-test("for a broker of an older build, which registers no paths, the cordoned entries are counted", () => {
+test("an older broker, which registers no log directory paths, is cordoned by an entry with any path", () => {
   const model = new Model({});
   model.up(1);
   cordon(model, 1, "/any");

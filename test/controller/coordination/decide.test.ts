@@ -167,7 +167,7 @@ describe("registration", () => {
     expect(conditionOf(p(model), nodeId(1))).toBe("offline");
   });
 
-  test("the last replica is not marked offline for an older broker, and the partition names the new directory", () => {
+  test("an older broker's sole replica on a new disk is assigned the new directory, not marked offline", () => {
     const reads = MISSING_LOGS_LEVEL - 1;
     const model = new Model({}, reads);
     model.register(1, { reads });
@@ -371,7 +371,7 @@ describe("requested elections", () => {
       .do(decideElections(model.image, { kind: "elect-leaders", type, partitions }, model.context))
       .results.map((one) => one.error);
 
-  test("preferred: needed, not needed, not available", () => {
+  test("a preferred election reports if it is not needed, or if the preferred leader is not available", () => {
     const model = threeUp();
     expect(elect(model, "preferred")).toEqual(["ELECTION_NOT_NEEDED"]);
     expect(elect(model, "preferred", null)).toEqual([]);

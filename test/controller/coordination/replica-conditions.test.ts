@@ -79,7 +79,7 @@ test("a replica on a full disk joins only an ISR that has too few replicas with 
   expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
 });
 
-test("a replica with disk space that joins takes over from a full leader", () => {
+test("a leader with a full disk is replaced once a replica with free disk space joins the ISR", () => {
   const one = new Partition();
   for (const id of [1, 2]) one.report(id, "full");
   one.report(1, "online");

@@ -14,7 +14,7 @@ function restore(model: TierModel, name: string, validateOnly = false, own = pre
   model.run({ kind: "inherit-tiered-topic", topic: newTopic(name, {}), ...fields });
 }
 
-test("a restored topic starts above the stored epochs and producer ids, and is alone on its prefix", () => {
+test("a restored topic starts above the stored epochs and producer ids, and shares no bucket prefix", () => {
   const model = new TierModel();
   restore(model, "a", true);
   expect(model.image.featureLevel).toBe(6);
@@ -27,7 +27,7 @@ test("a restored topic starts above the stored epochs and producer ids, and is a
   expect([...model.image.topics()]).toEqual([]);
 });
 
-test("deleting a restored topic deletes its sources only if they were claimed", () => {
+test("deleting a restored topic deletes the objects it was restored from only if it has claimed them", () => {
   for (const isClaimed of [false, true]) {
     const model = new TierModel();
     restore(model, "a");
@@ -51,7 +51,7 @@ test("a restore is rejected while a node runs a build that would not find inheri
   expect([model.image.topic("a"), model.image.featureLevel]).toEqual([null, 6]);
 });
 
-test("an adoption ends the leader epoch exactly once, even if its row is rejected", () => {
+test("adopting a manifest from the bucket raises the leader epoch once, even if its offsets are rejected", () => {
   const model = new TierModel();
   restore(model, "a");
   const state = () => model.image.topic("a")?.partition(0);

@@ -18,7 +18,7 @@ test("only the first tiered topic raises the feature level to 7", () => {
   expect(model.image.featureLevel).toBe(7);
 });
 
-test("a prefix has two short components, whatever the cluster id and the topic name", () => {
+test("a topic's bucket prefix has two short path components, whatever the cluster id and topic name", () => {
   const model = new TierModel();
   model.image = model.image.with({ clusterId: "../a b" });
   model.create("x".repeat(249), { [ENABLE]: " TRUE " });
@@ -45,7 +45,7 @@ test("every way of disabling needs remote.log.delete.on.disable, and a prefix is
   expect(model.tier("a")?.prefix ?? prefix).not.toBe(prefix);
 });
 
-test("disabling is rejected while a replica's broker would not align the replicas", () => {
+test("disabling tiered storage is rejected while a replica is on a broker that is too old to support it", () => {
   const model = new TierModel();
   model.create("a");
   const broker = model.image.broker(nodeId(2));

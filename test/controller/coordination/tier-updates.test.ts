@@ -33,7 +33,7 @@ const row = (generation: number, end: number): TierRow => ({
 });
 const upload = (replaces: number, next: TierRow): RowUpdate => ({ op: "manifest", replaces, row: next });
 
-test("only the current leader commits a row, over the generation that it has seen", () => {
+test("only the current leader can record an upload, and only on top of the latest manifest generation", () => {
   const { model, leaderOf, send } = tiered();
   const old = leaderOf();
   expect(send(upload(0, row(1, 10)))).toBe("NONE");

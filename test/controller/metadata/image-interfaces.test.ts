@@ -316,7 +316,7 @@ describe("the metadata feed", () => {
     ]);
   });
 
-  test("followers have a committed batch before its replay, also one that needs a snapshot first", () => {
+  test("subscribers get a committed batch before the publisher replays it, even if they need a snapshot", () => {
     const { publisher, say } = published({ recentMaxBytes: 1 << 20, recentMaxCount: 1 });
     const before = publisher.image;
     const followers = [follower(publisher, 0n)];
@@ -418,7 +418,7 @@ describe("settings of topics", () => {
   });
 });
 
-test("a snapshot of a newer feature level is rejected, as its record is", () => {
+test("a feature level newer than the build supports is rejected, both in a snapshot and in a record", () => {
   const newer = ClusterImage.empty.with({ featureLevel: FEATURE_LEVEL + 1 });
   const loader = new SnapshotLoader();
   expect(() => [...snapshotBlocks(newer)].forEach((block) => loader.add(block))).toThrow("run a newer build");

@@ -40,7 +40,7 @@ test.each([
   ["bcfcd22", "delete"],
   ["this build", "keep"],
 ] as const)(
-  "no change of the settings changes the default of a cluster that %s has bootstrapped",
+  "altering settings cannot change the default disk pressure policy of a cluster bootstrapped by %s",
   (founder, standard) => {
     const { values, replace } = cluster(founder);
     expect(replace({ [UNDER_PRESSURE]: "delete" })).toBe("NONE");

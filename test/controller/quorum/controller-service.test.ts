@@ -202,7 +202,7 @@ describe("registration and the metadata feed", () => {
     expect([cluster.image.position, cluster.image.broker(stranger.id)]).toEqual([before, null]);
   });
 
-  test("a token is valid between two brokers for one registration", async () => {
+  test("a session token is valid only for one pair of brokers, and only until its sender registers again", async () => {
     const { cluster, a, b, c } = await three();
     const epoch = a.client.brokerEpoch ?? -1n;
     const token = a.client.sessionToken(b.id) ?? "";
@@ -829,7 +829,7 @@ describe("failover of the controller", () => {
   });
 
   test.each([700, 770, 840])(
-    "a broker that has looked for a controller for %i ms has a session soon after the next one's first decision",
+    "a broker without a controller for %i ms has a session soon after the new one's first metadata change",
     async (withoutMs) => {
       const { cluster, a, b } = await three();
       cluster.controllers[0]?.node.kill();

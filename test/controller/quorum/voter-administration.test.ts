@@ -121,7 +121,7 @@ test("a leader transfers leadership before it removes itself, if a majority of t
   expect(asks({ voters: [member(1), caughtUp(2, 9_500)] }, 1, 1)).toBe(false);
 });
 
-describe("a command", () => {
+describe("a command that adds or removes a voter", () => {
   /** Runs the command against a quorum with scripted responses, which applies the changes that it accepts. */
   async function play(
     command: VoterCommand,

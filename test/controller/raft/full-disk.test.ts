@@ -49,7 +49,7 @@ test("a member with a full disk grants no vote, and shuts down without waiting",
   await nodes.commit("b");
 });
 
-test("the ballast lets a single voter start and append many entries on a full disk, and is recreated", async () => {
+test("a reserve file frees space for a single voter to start and append on a full disk, and is recreated", async () => {
   nodes = Nodes.make(0);
   const host = nodes.sim.machine("n1", { disk: { ballastBytes: 32 * 1024 } });
   const node = { id: 1, host, up: false } as TestNode; // the other fields are set at boot

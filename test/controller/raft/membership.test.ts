@@ -130,7 +130,7 @@ describe("a requested membership change", () => {
     expect(ask(s, "promote", 3, 1)).toBe("10 20 31 | ");
   });
 
-  test("gets in-progress while the current membership is uncommitted and could be rolled back", () => {
+  test("is answered with in-progress while the current membership is uncommitted and could be rolled back", () => {
     const s = new Script([1, 2, 3], [4]).elect(1);
     s.isolate(1).change(1, [1, 2], [4]);
     expect([ask(s, "remove-voter", 3), ask(s, "remove-voter", 2), ask(s, "promote", 1), ask(s, "promote", 4)]).toEqual(

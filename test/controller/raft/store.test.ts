@@ -102,7 +102,7 @@ describe("the log on disk", () => {
     expect(restored.snapshot).toMatchObject({ index: 9, term: 1, members: MEMBERS });
   });
 
-  test("a tail torn at any byte is truncated, and the durable mark distinguishes it from corruption", async () => {
+  test("a tail torn at any byte is truncated, and counts as corruption only if it was recorded as durable", async () => {
     const disk = await filled(entries(1, 4), 10_000);
     const [file] = logFiles(disk) as [string];
     const whole = disk.file(file);

@@ -16,7 +16,7 @@ const SLOW_CLOCK = 0.88;
 const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
 const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
 
-test("at 0.5 Mbit/s and 200 ms latency, a fragment between two heartbeats causes no timeout", () => {
+test("at 0.5 Mbit/s and 200 ms latency, a message fragment between two heartbeats causes no timeout", () => {
   const timing = timingOf({});
   const partMs = (PART_BYTES * 8) / 500;
   expect(timing.heartbeatMs + partMs + 200).toBeLessThan(minLeaderTimeoutMs(timing));

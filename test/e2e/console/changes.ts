@@ -193,7 +193,7 @@ export function changeTests(stage: Stage): void {
     "delete-topic": { topic },
   });
 
-  test("the commands that the previews show do the same as the page", async () => {
+  test("the CLI command shown in a change's preview has the same effect as making the change in the console", async () => {
     const server = await startConsole(stage.cluster.brokers);
     stage.atEnd(() => server.close());
     const post = async (route: string, body: object) => {

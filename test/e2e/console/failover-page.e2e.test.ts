@@ -51,7 +51,7 @@ describe.skipIf(CHROMIUM === null)("in a browser", () => {
     return (await row.getByRole("cell").allInnerTexts()).map((text) => Number(text.replace(/\D/g, "")));
   }
 
-  test("both modes wait for the timeout, except Raft after a kill, and the stages add up", async () => {
+  test("only Raft after a kill detects a fault before the timeout, and the failover phases sum to the total", async () => {
     const page = await open();
     for (const fault of ["Freeze", "Isolation", "Kill"]) {
       await page.getByRole("radio", { name: fault }).check();
@@ -63,7 +63,7 @@ describe.skipIf(CHROMIUM === null)("in a browser", () => {
     }
   });
 
-  test("the keyboard chooses a fault, and steps through both sides on one clock", async () => {
+  test("the keyboard selects a fault, and steps through the Raft and ZooKeeper failovers in sync", async () => {
     const page = await open();
     await page.keyboard.press("Tab");
     await page.keyboard.press("ArrowRight");
@@ -83,7 +83,7 @@ describe.skipIf(CHROMIUM === null)("in a browser", () => {
     await expect.poll(() => page.getByRole("timer").innerText()).toBe("0 ms after the fault");
   });
 
-  test("a step shows each side's own caption", async () => {
+  test("the Raft and ZooKeeper panels each show their own caption for a failover step", async () => {
     const page = await open();
     const captions = () => page.locator(".happened").allInnerTexts();
     for (let step = 0; step < 40 && !(await captions())[0]?.includes("wins"); step++)
@@ -93,7 +93,7 @@ describe.skipIf(CHROMIUM === null)("in a browser", () => {
     if (process.env["SCREENSHOT"]) await page.screenshot({ path: process.env["SCREENSHOT"], fullPage: true });
   });
 
-  test("the modes are side by side on a desktop, and nothing overflows on a phone", async () => {
+  test("the Raft and ZooKeeper panels are side by side on a desktop, and nothing overflows on a phone", async () => {
     const tops = (page: Page) =>
       Promise.all(
         ["Raft", "ZooKeeper"].map(async (name) => (await page.getByRole("region", { name }).boundingBox())?.y),

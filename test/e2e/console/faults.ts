@@ -4,7 +4,7 @@ import { link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
 import { logIn, type Stage } from "./stage.js";
 
 export function faultTests(stage: Stage): void {
-  test("after a node is killed, one click shows why a partition is leaderless, and its own console warns", async () => {
+  test("a killed node's console warns of stale data, and another one shows why a partition is leaderless", async () => {
     const replicaAssignment = [1, 3, 1, 2].map((node, partition) => ({ partition, replicas: [node] }));
     const configEntries = [{ name: "min.insync.replicas", value: "1" }];
     const copied = { topic: "copied", numPartitions: 2, replicationFactor: 3 };

@@ -147,7 +147,7 @@ export function recordsTests(stage: Stage): void {
     await page.getByText("Skipped 30 offsets here").waitFor();
   });
 
-  test("the page and the command share a filter, and the URL keeps it and the columns", async () => {
+  test("the records page and the CLI accept the same filter, and the URL stores the filter and the columns", async () => {
     const event = (id: number, status: string): Message => ({
       key: `order-${id}`,
       headers: { "trace-id": `t${id}` },

@@ -31,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => stage.close());
 
 /** Measures the time from navigation with an empty cache until the page shows its summary sentence. */
-test("time", async () => {
+test("the load time of the first page is measured and printed", async () => {
   const tookMs: number[] = [];
   for (let i = 0; i < 9; i++) {
     const page = await stage.open("LICENSE.txt");
@@ -45,7 +45,7 @@ test("time", async () => {
   console.log(`the first page is shown after ${tookMs.join(", ")} ms`);
 });
 
-test("screenshots", async () => {
+test("screenshots of the console's pages are saved", async () => {
   await player();
 
   await save("login", await stage.visit(), "form");

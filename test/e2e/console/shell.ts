@@ -6,7 +6,7 @@ import { focusOf, link, row, rowsOf, sentenceOf, SOON, textOf } from "./seen.js"
 import { logIn, type Stage } from "./stage.js";
 
 export function shellTests(stage: Stage): void {
-  test("a new cluster at a glance: healthy, with its nodes, and what to do first", async () => {
+  test("the first page of a new cluster shows that it is healthy, its nodes, and how to create a topic", async () => {
     const page = await stage.open();
     await sentenceOf(page).toMatch(/all healthy/);
     await rowsOf(page, "Nodes").toEqual(stage.cluster.brokers.map((_, i) => row(`${i + 1}`, "up")));
@@ -36,7 +36,7 @@ export function shellTests(stage: Stage): void {
     await stage.checkAccess(page);
   });
 
-  test("with no login required it opens directly, is under 100 kB, pauses while hidden, and detects a hang", async () => {
+  test("a console without login opens directly, is under 100 kB, pauses in a hidden tab, and detects a hang", async () => {
     const server = await startConsole(stage.cluster.brokers);
     stage.atEnd(() => server.close());
     const page = await stage.visit(`${server.url}/LICENSE.txt`);

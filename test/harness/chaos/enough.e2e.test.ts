@@ -14,7 +14,7 @@ const injected = (count: number, kinds: number) =>
 const result = { faults: injected(60, 12), skipped: [], acknowledged: 1_000_000, okShare: 0.3 };
 const asked = { forMs: 600_000, planned: 60, kinds: KINDS.length };
 
-test("a full run is conclusive at its minimum thresholds, and inconclusive below them", () => {
+test("a chaos run is conclusive only with enough faults, acknowledged records and successful requests", () => {
   expect(whatLacks(result, asked)).toEqual([]);
   expect(whatLacks({ ...result, okShare: 0.29 }, asked)).toEqual(["only 29 % of requests were ok"]);
   expect(whatLacks(result, { ...asked, planned: 61 })).toEqual(["1 of 61 faults had no effect"]);

@@ -22,7 +22,7 @@ describe("a schedule", () => {
     expect(await draw(2, 300_000)).not.toEqual(short);
   });
 
-  test("has every kind within two minutes, for one node and for all", async () => {
+  test("has every kind of disturbance within two minutes, both on one node and on all nodes", async () => {
     for (let seed = 0; seed < 20; seed++)
       expect(new Set((await draw(seed, 120_000)).map(({ kind, nodes }) => `${kind} ${nodes.length}`)).size).toBe(6);
   });

@@ -16,7 +16,7 @@ test.each([
   ["fails as recorded is reported", { ...failing, violates: "write-liveness" }, 0, "KNOWN FAILURE: example"],
   ["violates another rule fails the gate", { ...failing, violates: "repair" }, 1, "example violates write-liveness"],
   ["passes fails the gate", { ...passing, violates: "repair" }, 1, "the known failure example passes"],
-])("a known failure that %s", (_, plan, code, line) => {
+])("in the CI check, a simulation plan listed as a known failure that %s", (_, plan, code, line) => {
   const known = mkdtempSync(join(tmpdir(), "kontiki-known-"));
   onTestFinished(() => rmSync(known, { recursive: true }));
   writeFileSync(join(known, "example.json"), JSON.stringify(plan));

@@ -90,13 +90,16 @@ test.runIf(hasPromtool)("a slow disk alerts after two minutes", () => {
   expectFiring([slow(0)], { 20: [] });
 });
 
-test.runIf(hasPromtool)("an idle catch-up alerts unless the follower is receiving from that leader", () => {
-  const idle = constant("catch_up_idle_seconds", 60, 'instance="a",leader="1",follower="2"');
-  const receiving = (leader: number) =>
-    constant("catch_up_receiving_seconds", 60, `instance="b",leader="${leader}",follower="2"`);
-  expectFiring([idle, receiving(3)], { 4: [], 5: [CATCH_UP] });
-  expectFiring([idle, receiving(1)], { 20: [] });
-});
+test.runIf(hasPromtool)(
+  "a stalled replica catch-up raises an alert unless the follower is receiving data from that leader",
+  () => {
+    const idle = constant("catch_up_idle_seconds", 60, 'instance="a",leader="1",follower="2"');
+    const receiving = (leader: number) =>
+      constant("catch_up_receiving_seconds", 60, `instance="b",leader="${leader}",follower="2"`);
+    expectFiring([idle, receiving(3)], { 4: [], 5: [CATCH_UP] });
+    expectFiring([idle, receiving(1)], { 20: [] });
+  },
+);
 
 test.runIf(hasPromtool)("leadership skew alerts starting at a fifth of a broker's partitions", () => {
   const leaders = constant("replicas_leaders", 100);
@@ -104,7 +107,7 @@ test.runIf(hasPromtool)("leadership skew alerts starting at a fifth of a broker'
   expectFiring([leaders, constant("partitions_not_preferred", 19)], { 20: [] });
 });
 
-test.runIf(hasPromtool)("a memory share alerts while it rejects requests", () => {
+test.runIf(hasPromtool)("an alert fires while requests are rejected for lack of memory", () => {
   const rejections = { ...constant("memory_rejections_total", 0), values: "0x4 1+1x5 6x20" };
   expectFiring([rejections], { 4: [], 7: [MEMORY], 20: [] });
 });

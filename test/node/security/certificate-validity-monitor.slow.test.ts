@@ -204,16 +204,19 @@ describe("a renewal", () => {
   });
 });
 
-test.each(["certificate", "CA"])("the expiry of the %s is first a note and then a problem", async (which) => {
-  const DAY_MS = 24 * 3_600_000;
-  const short = { untilHours: 24 * 8 };
-  const ca = Authority.create("CA", which === "CA" ? short : YEAR);
-  const node = await start(issue(which === "CA" ? {} : short, ca), {}, [ca]);
-  const codes = [node.codes("CONTROLLER")];
-  for (const days of [2, 7]) {
-    advance(days * DAY_MS);
-    await node.poll();
-    codes.push(node.codes("CONTROLLER"));
-  }
-  expect(codes).toEqual([[], ["expires-soon"], [which === "CA" ? "ca-validity!" : "validity!"]]);
-});
+test.each(["certificate", "CA"])(
+  "the expiry of the %s is reported as a warning in advance, and as an error once it has passed",
+  async (which) => {
+    const DAY_MS = 24 * 3_600_000;
+    const short = { untilHours: 24 * 8 };
+    const ca = Authority.create("CA", which === "CA" ? short : YEAR);
+    const node = await start(issue(which === "CA" ? {} : short, ca), {}, [ca]);
+    const codes = [node.codes("CONTROLLER")];
+    for (const days of [2, 7]) {
+      advance(days * DAY_MS);
+      await node.poll();
+      codes.push(node.codes("CONTROLLER"));
+    }
+    expect(codes).toEqual([[], ["expires-soon"], [which === "CA" ? "ca-validity!" : "validity!"]]);
+  },
+);

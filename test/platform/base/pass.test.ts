@@ -11,7 +11,7 @@ function stage() {
   return { planned, step, turn };
 }
 
-test("steps run once, in stage order, in one callback", () => {
+test("scheduled steps run once each, in one callback, in the order write, feed, answer, send, sync", () => {
   const { planned, step, turn } = stage();
   const steps = (["sync", "answer", "write", "send", "feed"] as const).map((at) => step(at));
   for (const ask of [...steps, ...steps]) ask();
@@ -20,7 +20,7 @@ test("steps run once, in stage order, in one callback", () => {
   expect(planned).toHaveLength(0);
 });
 
-test("a later stage runs in the same pass, and an earlier or the same stage in the next pass", () => {
+test("a step scheduled during a pass runs in that pass only if it comes later in the fixed order", () => {
   const { step, turn } = stage();
   const [write, send] = [step("write"), step("send")];
   let rounds = 0;

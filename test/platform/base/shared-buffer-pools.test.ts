@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
 
-test("pools keep idle buffers within their common share, and replace unused sizes", () => {
+test("buffer pools keep idle buffers within a shared memory limit, and evict buffers of unused sizes", () => {
   const share = new MemoryShare("record-cache", 8192);
   const options = { keepMaxBytes: 1 << 20, largestBytes: 1 << 20, share };
   const [a, b] = [new BufferPool(options), new BufferPool(options)];

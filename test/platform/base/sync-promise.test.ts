@@ -11,7 +11,7 @@ test("a value is delivered synchronously, whether its consumer registers before 
   expect(seen).toEqual([2, 4]);
 });
 
-test("a Later can be awaited more than once, but rejects a second consumer", async () => {
+test("a SyncPromise can be awaited more than once, but rejects a second synchronous consumer", async () => {
   const later = new SyncPromise<string>();
   const both = Promise.all([later, later]);
   later.settle("a");

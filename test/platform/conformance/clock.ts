@@ -139,7 +139,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect(() => dead.clock.soon(() => undefined)).toThrow(Halted);
       }));
 
-    test("an exception in a callback halts only its own World", () =>
+    test("an exception in a timer callback halts only the node that set the timer", () =>
       within(make, async (making) => {
         const [dead, living] = [await making.world(), await making.world()];
         dead.clock.after(1, () => {
@@ -149,7 +149,7 @@ export function describeClock(name: string, make: MakeMaking): void {
         expect([dead.halted, living.halted]).toEqual([true, false]);
       }));
 
-    test("an owned promise that is rejected halts, one that is fulfilled does not", () =>
+    test("a background promise that a node owns halts the node if it is rejected, but not if it is fulfilled", () =>
       within(make, async (making) => {
         const [dead, living] = [await making.world(), await making.world()];
         dead.own(Promise.reject(new Error("nobody waited")), "work");

@@ -42,7 +42,7 @@ export function describeRandom(name: string, make: MakeMaking): void {
         }
       }));
 
-    test("the long form is a version 4 uuid", () =>
+    test("uuidLong returns a random version 4 UUID", () =>
       within(make, async (making) => {
         const { random } = await making.world();
         expect(random.uuidLong()).toMatch(/^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);

@@ -122,7 +122,7 @@ describe.skipIf(process.platform !== "linux")("on Linux", () => {
     expect(setsockopt).not.toHaveBeenCalled();
   });
 
-  test("a burst is accepted in a small batch first, and in the largest ones once it has waited", async () => {
+  test("a burst of connections is accepted in a small batch first, then in maximum batches after a delay", async () => {
     const burst = await listenForBursts(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, growthMs));
     expect(await burst(min + max + 30)).toEqual([min, max, 30]);
   });

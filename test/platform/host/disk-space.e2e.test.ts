@@ -42,7 +42,7 @@ test("measuring free space does not reset the stall time of a disk whose sync ha
 });
 
 test.runIf(process.platform === "linux")(
-  "a hard link is predicted only within one mount",
+  "mayLink reports that a hard link is possible only within one mount",
   async ({ onTestFinished }) => {
     const directory = mkdtempSync(`${tmpdir()}/kontiki-link-`);
     onTestFinished(() => rmSync(directory, { recursive: true }));

@@ -24,7 +24,7 @@ async function serve(count: number, fails = false) {
   return { seen, port: server.port, get };
 }
 
-test("clients that stop reading or leave while queued get few chunks, and release their turn", async () => {
+test("clients that disconnect while stalled or queued get few chunks, and do not block the next client", async () => {
   const { seen, port, get } = await serve(64);
   const sockets = [];
   for (const requests of [1, 2]) {

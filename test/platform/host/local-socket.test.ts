@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { lockFile } from "../../../src/platform/host/disk/exclusive-file-lock.js";
 import { askName, serveName } from "../../../src/platform/host/network/unix-socket-json-rpc.js";
 
-test("names and locks have the same address in every version of Node", async () => {
+test("abstract socket addresses are padded to full length, so that all Node versions use the same address", async () => {
   const listen = vi.spyOn(Server.prototype, "listen");
   const directory = mkdtempSync(join(tmpdir(), "kontiki-socket-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));

@@ -69,7 +69,7 @@ test.each([
   [12, "--no-memory-reducer", "--initial-old-space-size=64"],
   [12, "--initial-heap-size=100", "--no-memory-reducer"],
   [12, "--memory-reducer", ""],
-])("with %d GiB and %j, the collector gets %j", (gib, flags, added) => {
+])("with %d GiB and the flags %j, the garbage collector flags %j are added", (gib, flags, added) => {
   expect(collectorFlags(gib * GIB, flags).join(" ")).toBe(added);
 });
 

@@ -48,7 +48,7 @@ describe("a pinned file", () => {
     await pinned?.release();
   });
 
-  test("is never small, missing, or behind a symbolic link", () => {
+  test("is not created for a file that is too small, missing, or behind a symbolic link", () => {
     fs.symlinkSync(path, `${path}-link`);
     fs.symlinkSync(dirname(path), `${path}-directory`);
     for (const name of ["missing", "a-link", "a-directory/a"]) expect(disk.pin?.(name, 0)).toBeNull();

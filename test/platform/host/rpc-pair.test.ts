@@ -64,7 +64,7 @@ test("relayed bytes count as queued until the next turn, so that back-pressure s
   expect(sent).toEqual([5]);
 });
 
-test("a role in the same thread is never called from within the sender's call", async () => {
+test("a receiver in the same thread is never called synchronously by send", async () => {
   const { opener, server } = streamPair(ADDRESS, ADDRESS);
   const received: number[] = [];
   server.handlers = { ...NO_HANDLERS, message: (message) => received.push(...message) };

@@ -36,7 +36,7 @@ async function until(condition: () => boolean): Promise<void> {
 
 const next = (role: MessagePort) => receiveMessageOnPort(role)?.message as { readonly [name: string]: unknown };
 
-test("send acknowledgements reach a role with the next response instead of waking it separately", async () => {
+test("send acknowledgements reach a worker thread with the next response instead of waking it separately", async () => {
   const { role, stream } = await openStream();
   const send = vi.spyOn(stream, "send");
   role.postMessage({ kind: "message", id: 1, message: HEARTBEAT });
@@ -49,7 +49,7 @@ test("send acknowledgements reach a role with the next response instead of wakin
   expect(next(role)).toMatchObject({ kind: "message", id: 1 });
 });
 
-test("a large send is acknowledged immediately, so that the role's queue does not stay full", async () => {
+test("a large send is acknowledged immediately, so that the sending thread's queue does not stay full", async () => {
   const { role } = await openStream();
   role.postMessage({ kind: "message", id: 1, message: MIB });
   const told: unknown[] = [];

@@ -120,7 +120,7 @@ describe("a role in a thread", () => {
     })();
   `;
 
-  test("serves local and remote streams through its hub, answers queries and reports its halt", async () => {
+  test("serves local and remote RPC streams, answers queries, and reports when it halts", async () => {
     const making = await hostMaking();
     const thread = startThread({
       module: built.script("role.cjs", ROLE),

@@ -80,7 +80,7 @@ describe.each([
   ["a client", byClient, "client"],
   ["an HTTP client", byHttpClient, "client"],
 ] as const)("%s", (_, accepts, role) => {
-  test("accepts every listed certificate of a subject, and no other", async () => {
+  test("accepts every certificate in the trust store that has the same subject, and no other", async () => {
     const extended = selfSigned({ untilHours: 48 }, old);
     const store = storeOf(selfSigned({ fromHours: -3, untilHours: -2 }), old, renewed, extended);
     for (const peer of [old, renewed, extended]) expect(await accepts(peer, store)).toBe(true);
@@ -94,7 +94,7 @@ describe.each([
     ["is not valid yet", { fromHours: 1 }],
     ["is for the other role", { purpose: role }],
     ["has a short key", { key: "rsa-768" }],
-  ] as const)("rejects a listed certificate that %s", async (_, defect) => {
+  ] as const)("rejects a certificate in the trust store that %s", async (_, defect) => {
     const peers = [selfSigned(defect), selfSigned(defect)]; // OpenSSL itself finds only one of them
     for (const peer of peers) expect(await accepts(peer, storeOf(old, ...peers))).toBe(false);
   });
@@ -105,7 +105,7 @@ describe.each([
   });
 });
 
-test("a client resumes its session with either certificate, until a reload removes that certificate", async () => {
+test("a TLS session resumes with an old or a renewed certificate, until a reload removes that certificate", async () => {
   let current = identity(own, storeOf(old, renewed), "TLSv1.2");
   const serving = { ...current, current: () => current.current(), clients: "required" } as const;
   const server = net.createServer({ pauseOnConnect: true });

@@ -6,7 +6,7 @@ import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
 const LIMIT = 1_000;
 const newPool = () => new MemoryPool({ own: () => undefined }, new MemoryShare("requests", LIMIT));
 
-test("a holder may take half of what is free, and no more", () => {
+test("one allocation may take at most half of the pool's free memory", () => {
   const pool = newPool();
   pool.lease().resize(200);
   expect([399, 400, 401].map((bytes) => pool.admits(pool.lease(), bytes))).toEqual([true, true, false]);
@@ -25,7 +25,7 @@ test("one waiter at a time may exceed the limit, and smaller requests overtake w
   expect(granted).toEqual([LIMIT / 2, 2 * LIMIT]);
 });
 
-test("holders that grow step by step all finish, within the limit and one holder", async () => {
+test("allocations that grow in steps all finish, and at most one of them exceeds the pool's limit", async () => {
   const holders = fc.array(
     fc.record({ size: fc.integer({ min: 1, max: 2 * LIMIT }), step: fc.integer({ min: 20, max: 400 }) }),
     { maxLength: 30 },

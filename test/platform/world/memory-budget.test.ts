@@ -16,7 +16,7 @@ const MIB = 2 ** 20;
 const small = () => new MemoryBudget({ processBytes: 512 * MIB, heapBytes: 256 * MIB });
 const limitsOf = ({ shares }: MemoryBudget) => SHARE_NAMES.filter(isReplicated).map((name) => shares[name].limitBytes);
 
-test("a heap limit that the container cannot back does not enlarge the shares", () => {
+test("a heap limit above the container's memory does not enlarge the memory budgets", () => {
   expect(limitsOf(new MemoryBudget({ processBytes: 512 * MIB, heapBytes: 4_096 * MIB }))).toEqual(limitsOf(small()));
 });
 
@@ -75,14 +75,14 @@ test.each([0, 4_000, 9_000, replicasMax(256 * MIB, 0)])(
   },
 );
 
-test("a broker that other leaders have filled with producers still accepts small groups, but not a leak of them", () => {
+test("a broker nearly full of producer state still admits a small group, but not a client that leaks them", () => {
   const budget = small();
   budget.shares.producers.add(0.95 * budget.limitBytes);
   expect(leak(budget, "groups", () => client("leak", "a"))).toBeLessThan(1);
   expect(budget.shares.groups.admits("new", innocent)).toBe(true);
 });
 
-test("the largest number of replicas leaves new clients memory next to a coordinator's reserve", () => {
+test("the maximum replica count leaves memory for new clients, even with memory reserved for groups", () => {
   const budget = small();
   Object.assign(budget.shares.groups, { weight: 3 }).add(0.07 * budget.limitBytes);
   budget.adjust(Infinity, replicasMax(256 * MIB, budget.stateBytes));
@@ -134,7 +134,7 @@ test("a client that leaks through ten restarts leaves memory for other clients a
   expect(replicasMax(256 * MIB, budget.stateBytes)).toBeGreaterThan(100);
 });
 
-test("loaded state is not held against the first small client after a restart", () => {
+test("after a restart, the first small client is not blamed for the memory that reloaded state uses", () => {
   const before = small();
   leak(before, "groups", () => client("leak", "a"));
   const memoryBudget = restarted(before);
@@ -170,7 +170,7 @@ test("requests and connections borrow the memory that state leaves unused, and r
   expect(limits()).toEqual([32, 32, 128]);
 });
 
-test("connections beyond their own share count as state", () => {
+test("connection memory beyond its own budget reduces the memory available for group state", () => {
   const budget = small();
   budget.shares.connections.add(192 * MIB);
   leak(budget, "groups", () => client("leak", "a"));

@@ -14,7 +14,7 @@ test("no quick test can start a process or a cluster", () => {
   expect(checkSuffixes(sources)).toEqual([]);
 });
 
-test("the modules that the rule names exist", () => {
+test("every source module listed as starting a process or a cluster exists", () => {
   const named = STARTERS.flatMap(({ modules }) => modules).filter((module) => module.startsWith("src/"));
   expect(named.filter((module) => !existsSync(join(root, module)))).toEqual([]);
 });

@@ -65,7 +65,7 @@ test.each([
   expect(list("--all").sort()).toEqual(tests.toSorted());
 });
 
-test("uncommitted changes take precedence over the last commit, and a base covers both", () => {
+test("uncommitted changes select tests instead of the last commit, and a base branch selects by both", () => {
   const { change, commit, git, list } = repository();
   git("switch", "--quiet", "--create", "topic");
   change("src/log/segment.ts");
@@ -97,7 +97,7 @@ test("only quick tests run, and the others are named with their command, even af
   expect(run(["--all"]).stdout).toContain("\nbuild\nvitest test/cli/main.e2e.test.ts test/log/log.slow.test.ts test/");
 });
 
-test("a quick test that reads the build runs after one", () => {
+test("the build runs first if a selected quick test reads its output", () => {
   const { git, run } = repository();
   git("mv", "test/page/bundle.test.ts", "test/page/built.test.ts");
   expect(run().stdout).toContain("\nbuild\nvitest test/page/built.test.ts\n");

@@ -32,7 +32,7 @@ const script = (ending: string) =>
     ${ending}`,
   );
 
-test("a script that passes leaves nothing", () => {
+test("a script that passes leaves no node logs behind", () => {
   expect(script("")).toMatchObject({ stderr: "", entries: [] });
 });
 

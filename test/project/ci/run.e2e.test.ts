@@ -114,7 +114,7 @@ test.each([
   expect(stdout).toContain("steps that failed: released-data, released-upgrades\n");
 });
 
-test("a listed test may be skipped, but no more often than listed, and no other", () => {
+test("only tests listed in skips.mjs may be skipped, and no more often than listed", () => {
   const listed = testFile("e2e/clients.e2e.test.ts", 1, "skipped", "by zookeeper a consumer killed with kill -9");
   expect(run({}, listed)).toMatchObject({ status: 0, last: "34 passed, 0 failed, 1 skipped" });
   for (const another of [listed, testFile("e2e/clients.e2e.test.ts", 1, "skipped")]) {
@@ -131,7 +131,7 @@ test("a third-party client that could not be installed fails the run", () => {
   expect(stdout).toContain("not listed in .ci/checks/skips.mjs: foreign-clients: skipped: kcat: not here\n");
 });
 
-test("--full runs every step unfiltered, including everything that the gate skips", () => {
+test("--full runs every step unfiltered, including everything that the default CI run skips", () => {
   const vitest = "node node_modules/vitest/vitest.mjs run --config test/vitest.config.mts";
   const { status, calls, kept } = runWith(["--full"]);
   expect(status).toBe(0);
@@ -173,7 +173,7 @@ test("no project overrides --maxWorkers, which keeps concurrent steps from overl
   expect(spawnSync(process.execPath, ["--input-type=module", "-e", script], options).stdout).toBe("1\n");
 });
 
-test("the gate keeps all quick tests, all stored data and the newest upgrade, and excludes only files that exist", () => {
+test("the default run covers quick tests, stored data and the newest upgrade, and its excluded files exist", () => {
   const { calls } = run();
   expect(calls).toEqual(
     expect.arrayContaining(["npm test --", "released --data --quick", "released --upgrades newest"]),
@@ -215,7 +215,7 @@ test.each([
   expect([status, calls.includes("npm run -s release")]).toEqual([code, code === 0]);
 });
 
-test("the soak keeps its failed plans with the reports", () => {
+test("the soak step saves the plans of failed simulations with the CI reports", () => {
   const npm = '[ "$3" = soak ] || exit 0; mkdir "$6"; touch "$6/plan.json"; exit 1';
   const { status, kept } = runWith(["soak"], { "bin/npm": npm });
   expect([status, kept.includes("soak-plans/plan.json")]).toEqual([1, true]);

@@ -70,7 +70,7 @@ const released = readFileSync(join(__dirname, "released-exports.txt"), "utf8")
     return { path, names };
   });
 
-test("each recorded value of 0.2.0 is available to require and to import", () => {
+test("each value that 0.2.0 exported is still available through require and import", () => {
   const missing = run(`
     import { createRequire } from "node:module";
     const require = createRequire(import.meta.url);
@@ -87,7 +87,7 @@ test("each recorded value of 0.2.0 is available to require and to import", () =>
   expect(missing).toEqual([]);
 });
 
-test("each recorded value and type of 0.2.0 has a declaration", () => {
+test("each value and type that 0.2.0 exported still has a type declaration", () => {
   const fileOf = (path: string) => join(ROOT, `dist/${path}.d.ts`);
   const files = released.map(({ path }) => fileOf(path));
   const program = ts.createProgram(files, { module: ts.ModuleKind.Node20, noLib: true, types: [] });

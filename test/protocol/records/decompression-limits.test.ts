@@ -67,16 +67,19 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
   test.each([
     [MIB - 100, 0],
     [MIB + 100, 1],
-  ])("a small batch that expands to %i bytes takes %i jobs to validate or search", async (bytes, jobs) => {
-    const [world, batch] = [countingWorld(), zeros(codec, bytes)];
-    expect(batch.length).toBeLessThan(OFFLOAD_FROM_BYTES);
-    expect(await requestValidator(world)(batch, RULES)).toMatchObject({ ok: true });
-    expect(world.counts.jobs).toBe(jobs);
-    expect(await findTimestamp(world, batch, { timestamp: 5, offset: 0 })).toEqual({ timestamp: 10, offset: 1 });
-    expect(await findTimestamp(world, batch, { timestamp: 5, offset: 3 })).toEqual({ timestamp: 30, offset: 3 });
-    expect(await findTimestamp(world, batch, { timestamp: 31, offset: 0 })).toBeNull();
-    expect(world.counts.jobs).toBe(4 * jobs);
-  });
+  ])(
+    "a small batch that expands to %i bytes takes %i worker thread jobs to validate or search",
+    async (bytes, jobs) => {
+      const [world, batch] = [countingWorld(), zeros(codec, bytes)];
+      expect(batch.length).toBeLessThan(OFFLOAD_FROM_BYTES);
+      expect(await requestValidator(world)(batch, RULES)).toMatchObject({ ok: true });
+      expect(world.counts.jobs).toBe(jobs);
+      expect(await findTimestamp(world, batch, { timestamp: 5, offset: 0 })).toEqual({ timestamp: 10, offset: 1 });
+      expect(await findTimestamp(world, batch, { timestamp: 5, offset: 3 })).toEqual({ timestamp: 30, offset: 3 });
+      expect(await findTimestamp(world, batch, { timestamp: 31, offset: 0 })).toBeNull();
+      expect(world.counts.jobs).toBe(4 * jobs);
+    },
+  );
 
   test("a batch may expand to a quarter of the node's memory, whether produced or copied", async () => {
     const world = countingWorld(8 * MIB);
@@ -130,7 +133,7 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
   });
 });
 
-test("a request's small batches are validated in slices", async () => {
+test("validating many small batches of one request yields to the event loop", async () => {
   const [world, batch] = [countingWorld(), zeros("lz4", 40)];
   const validate = requestValidator(world);
   await Promise.all(Array.from({ length: 1100 }, async () => validate(batch, RULES)));
@@ -163,7 +166,7 @@ test("a request's small batches wait for the worker threads one at a time", asyn
 test.each([
   [16, 0],
   [17, 1],
-])("a batch of %i zstd frames takes %i jobs", async (frames, jobs) => {
+])("validating a batch of %i zstd frames takes %i worker thread jobs", async (frames, jobs) => {
   const [world, batch] = [countingWorld(), zeros("zstd", 40)];
   const empty = Array.from({ length: frames - 1 }, () => compress("zstd", Buffer.alloc(0)));
   const joined = assembleBatch(Buffer.concat([batch.subarray(HEADER_BYTES), ...empty]), readBatchHeader(batch));
@@ -184,7 +187,7 @@ test("re-encoding may grow a request by at most a sixteenth of the node's memory
   expect(results.map((result) => result.ok || result.error)).toEqual([true, true, true, "REQUEST_TIMED_OUT"]);
 });
 
-test("one header is found without listing the others", () => {
+test("a record header is looked up by key, and its last value is returned", () => {
   const [one, two] = [Buffer.of(1), Buffer.of(2)];
   const headers = [one, one, two, null].map((value, i) => ({ key: i % 2 === 0 ? "a" : "b", value }));
   const cursor = new RecordCursor(

@@ -31,7 +31,7 @@ test.each([
   ["not complete batches", new Uint8Array(0)],
 ])("rejected: %s", (why, bytes) => expect(checkCopied(bytes, 100)?.message).toContain(why));
 
-test("the copier stops at a message of an old format, and at a corrupt batch", () => {
+test("mirroring stops at a message in an old format, and at a corrupt batch", () => {
   const at = { from: 0, origin: 1 };
   expect(() => pieceOf(Buffer.from(batch({})).fill(1, 16, 17), [], at)).toThrow("use MirrorMaker to copy");
   expect(() => pieceOf(Buffer.from(batch({})).fill(9, 65, 66), [], at)).toThrow("the batch at offset 0 is corrupt");

@@ -220,7 +220,7 @@ describe("batch framing", () => {
 });
 
 describe("sizes", () => {
-  test("max.message.bytes: below, at, above", () => {
+  test("a batch is accepted up to exactly max.message.bytes, and rejected above it", () => {
     const batch = three();
     expect([1, 0, -1].map((more) => error(three(), { maxMessageBytes: batch.length + more }))).toEqual([
       "NONE",
@@ -244,7 +244,7 @@ describe("sizes", () => {
     expect(errors("gzip")).toEqual(["NONE", "NONE", "INVALID_RECORD"]);
     expect(errors("none")).toEqual(["NONE", "NONE", "NONE"]);
   });
-  test("holds again for a batch made again", () => {
+  test("max.message.bytes is checked again after a batch is re-encoded with the topic's compression", () => {
     const many = Array.from({ length: 50 }, (_, i) => record(i, { value: Buffer.alloc(100) }));
     const packed = buildBatch(many, { codec: "gzip" });
     expect(error(packed, { compression: "none", maxMessageBytes: packed.length })).toBe("MESSAGE_TOO_LARGE");
@@ -302,7 +302,7 @@ describe("records", () => {
     });
     expect(error(batch)).toBe("NONE");
   });
-  test("timestamps: at the bounds and beyond; -1 is none", () => {
+  test("timestamps are accepted at the configured bounds and rejected beyond them, and -1 is accepted", () => {
     const at = (timestamp: number) =>
       error(buildBatch([record(0), record(1, { timestamp })]), { timestampBeforeMaxMs: 1000 });
     expect([NOW - 1000, NOW - 1001, NOW + HOUR_MS, NOW + HOUR_MS + 1, -1, 0, -2].map(at)).toEqual([
@@ -340,7 +340,7 @@ describe("records", () => {
 });
 
 describe("an accepted batch", () => {
-  test.each(CODECS)("%s: the same bytes, in the caller's memory", (codec) => {
+  test.each(CODECS)("with %s keeps its bytes, and is not copied out of the caller's buffer", (codec) => {
     const sent = Buffer.from(three({ codec, producer: PRODUCER }));
     const before = toHex(sent);
     const { batch } = accepted(validateProduce(sent, RULES));
@@ -380,7 +380,7 @@ describe("an accepted batch", () => {
 
   const all: readonly CodecName[] = CODECS;
   test.each(all.flatMap((from) => all.map((to) => [from, to] as const)))(
-    "%s to %s keeps every record and the producer",
+    "keeps every record and its producer fields when it is recompressed from %s to %s",
     (from, to) => {
       const sent = three({
         codec: from,
@@ -500,4 +500,4 @@ describe("in another thread", () => {
   });
 });
 
-test("error names used here exist", () => expect(errorCode("INVALID_RECORD")).toBe(87));
+test("the error name INVALID_RECORD maps to code 87", () => expect(errorCode("INVALID_RECORD")).toBe(87));

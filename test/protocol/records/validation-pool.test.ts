@@ -99,13 +99,13 @@ test("no thread starts at low load, for tiny batches or without spare cores, and
   expect(state.live).toBe(1);
 });
 
-test("a turn's batches are divided among the threads, in one job each", async () => {
+test("the batches of one event loop turn are divided among the threads, in one job per thread", async () => {
   const { state, turn } = await warm(2);
   expect((await turn(INLINE_BATCHES + 20)).filter((verdict) => verdict?.ok)).toHaveLength(20);
   expect(state.jobBytes).toEqual([10 * BATCH.length, 10 * BATCH.length]);
 });
 
-test("a full pool leaves batches to the caller", async () => {
+test("a full pool declines further batches, so the calling thread validates them", async () => {
   const { turn } = await warm(2);
   expect(await turn(300)).toHaveLength(Math.floor((2 * GROUP_MAX_BYTES) / BATCH.length));
   expect(await turn(1, batchOf("lz4", GROUP_MAX_BYTES))).toEqual([]);

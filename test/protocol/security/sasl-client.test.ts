@@ -8,13 +8,13 @@ const NONCE = "rOprNGfwEbeRWgbNEkqO";
 const scram = (user: string, password: string) => beginSasl({ mechanism: "SCRAM-SHA-256", user, password }, NONCE);
 const SERVER_FIRST = `r=${NONCE}%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096`;
 
-test("PLAIN: name and password, and nothing else", () => {
+test("PLAIN: the client sends only the user name and the password, in one message", () => {
   const exchange = beginSasl({ mechanism: "PLAIN", user: "alice", password: "päss" }, "");
   expect(text(exchange.first)).toBe("\0alice\0päss");
   expect(exchange.next(new Uint8Array(0))).toBe("done");
 });
 
-test("SCRAM: the exchange of RFC 7677", () => {
+test("SCRAM: the client's messages match the example in RFC 7677", () => {
   const exchange = scram("user", "pencil");
   expect(text(exchange.first)).toBe(`n,,n=user,r=${NONCE}`);
   expect(said(exchange.next(Buffer.from(SERVER_FIRST)))).toBe(

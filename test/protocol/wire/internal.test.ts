@@ -206,7 +206,7 @@ test("every key of __consumer_offsets is known by its type", () => {
   for (const one of keys) expect(prefixOf(Buffer.from(one.hex, "hex")), one.name).toBe(KEYS[one.name]?.type);
 });
 
-test("keys and values as Kafka's coordinators write them", () => {
+test("record keys and values match the bytes that Kafka's coordinators write", () => {
   interface Written {
     readonly name: string;
     readonly keyRecord: string;
@@ -227,7 +227,7 @@ test("keys and values as Kafka's coordinators write them", () => {
   }
 });
 
-test("control keys of every kind", () => {
+test("control record keys of every type decode from and encode to Kafka's bytes", () => {
   for (const one of goldenLines<Vector>("internal/control-records.ndjson").filter((vector) =>
     vector.name.startsWith("ControlRecordKey."),
   )) {

@@ -172,7 +172,7 @@ describe("tagged fields", () => {
   });
 });
 
-describe("parts", () => {
+describe("the buffers of an encoded message", () => {
   const Blobs = data(
     { versions: [0, 0], flexibleSince: null },
     { head: int32(), blobs: array(bytes()), tail: int32() },

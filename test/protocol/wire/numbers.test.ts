@@ -51,7 +51,7 @@ describe("varints", () => {
     }
   });
 
-  test("unusual encodings: overlong, too long and truncated", () => {
+  test("that are overlong, too long or truncated are read or rejected as in Kafka", () => {
     const odd = vectors.filter((one) => one.bytes !== undefined);
     expect(odd.length).toBeGreaterThan(0);
     for (const one of odd) {
@@ -92,7 +92,7 @@ describe("hashes", () => {
   }
   const hashes = goldenJson<Hashes>("hashes.json");
 
-  test("murmur2 and the partition of a key", () => {
+  test("murmur2 hashes and the partition chosen for a record key match Kafka's", () => {
     for (const one of hashes.murmur2) {
       const key = Buffer.from(one.keyHex, "hex");
       expect(murmur2(key), one.keyHex).toBe(one.murmur2);
@@ -101,7 +101,7 @@ describe("hashes", () => {
     }
   });
 
-  test("the partition of a coordinator's key", () => {
+  test("coordinator keys map to the same partitions as in Kafka", () => {
     for (const one of hashes.coordinator) {
       expect(javaHash(one.id), one.id).toBe(one.javaHashCode);
       for (const [name, partition] of Object.entries(one))
@@ -115,7 +115,7 @@ describe("hashes", () => {
     expect(() => new Writer().int64(value as never)).toThrow(UnsupportedError);
   });
 
-  test("CRC-32C and uuids", () => {
+  test("CRC-32C checksums and the text form of UUIDs match Kafka's", () => {
     for (const one of hashes.crc) expect(crc32c(Buffer.from(one.hex, "hex"))).toBe(one.crc32c);
     for (const one of hashes.uuid) {
       expect(uuidFromBytes(Buffer.from(one.hex, "hex"))).toBe(one.text);

@@ -78,7 +78,7 @@ describe("the calls", () => {
     expect([...manual.matchAll(/^\| `((?:GET|POST|DELETE) \S+)`/gm)].map(([, line]) => line)).toEqual(lines);
   });
 
-  test("the bucket can be filled, listed and failed", async () => {
+  test("records can be offloaded to the bucket, its objects listed, and bucket faults injected", async () => {
     await kafka.createTopics({ events: { config: { "remote.storage.enable": true } } });
     await kafka.offload("events");
     expect(await kafka.bucketObjects()).not.toEqual([]);
@@ -97,7 +97,7 @@ describe("the calls", () => {
     await kafka.close();
   });
 
-  test("a fault that never triggered is listed and fails one close, even after a reset and another start", async () => {
+  test("an untriggered fault is listed and makes the next close fail, even after a reset and a restart", async () => {
     await (await kafka.fail(REFUSED)).clear();
     await produce("passes");
     await kafka.reset();
@@ -230,7 +230,7 @@ describe("the calls", () => {
     expect(await kafka.verify()).toMatchObject({ entries: history.length });
   });
 
-  test("a start adds to the usual options, and advertises what it is given", async () => {
+  test("POST /start merges its options with the defaults, and advertises the given addresses", async () => {
     const options = { nodes: 1, clock: null, settings: { "log.retention.hours": 1 }, advertised: ["localhost:1234"] };
     expect(await ok("POST /start", options)).toMatchObject({ brokers: [{ address: "localhost:1234" }] });
     expect(await kafka.settings()).toMatchObject({

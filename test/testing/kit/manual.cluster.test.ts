@@ -22,6 +22,6 @@ function run(section: string): void {
 const first = page("testing.md");
 const ten = page("test-examples.md");
 
-describe("the first example", () => run(first));
-describe("ten tests", () => run(ten));
-test("the section has ten tests", () => expect(ten.match(/^test\(/gm)).toHaveLength(10));
+describe("the first code example in testing.md", () => run(first));
+describe("the example tests in test-examples.md", () => run(ten));
+test("test-examples.md contains ten example tests", () => expect(ten.match(/^test\(/gm)).toHaveLength(10));

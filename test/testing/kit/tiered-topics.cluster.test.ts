@@ -51,7 +51,7 @@ test.each(["real", "manual"] as const)(
   },
 );
 
-test("offload explains why it cannot upload, and succeeds after heal", async () => {
+test("offload() explains why it cannot upload a topic, and succeeds once the bucket outage has ended", async () => {
   const kafka = await cluster({ topics: { ...tiered().topics, plain: {} } });
   await expect(kafka.offload("plain")).rejects.toThrow("topic plain is not tiered");
   await expect(kafka.failBucket({ delay: "soon" })).rejects.toThrow("failBucket: delay");

@@ -34,19 +34,19 @@ import { trafficIn } from "../../../src/platform/host/network/process-tcp-stats.
 import type { BrokerNumberName } from "../../../src/controller/metadata/broker-settings.js";
 
 describe("the measurement schedule", () => {
-  test("arms take turns, and each begins a round as often as the others", () => {
+  test("the compared cluster variants take turns, and each is measured first equally often", () => {
     const order = turns(["a", "b", "c"], 4).map(({ round, arm }) => `${round}${arm}`);
     expect(order.join(" ")).toBe("1a 1b 1c 2b 2c 2a 3c 3a 3b 4a 4b 4c");
   });
 
-  test("an arm that is named twice is compared with itself", () => {
+  test("a cluster variant that is listed twice is compared with itself", () => {
     expect(configurations(["raft", "raft"])).toMatchObject([
       { arm: "raft", without: null },
       { arm: "raft", without: "nothing" },
     ]);
   });
 
-  test("one property at a time is disabled, in the participating arms only", () => {
+  test("to explain a difference, one feature at a time is disabled in each compared cluster variant", () => {
     const causes = withoutOneThing(["raft", "zookeeper-design"]);
     expect(causes.map(({ arm, switches }) => [arm, switches.length])).toEqual([
       ["raft", 1],
@@ -55,7 +55,7 @@ describe("the measurement schedule", () => {
     ]);
   });
 
-  test("causes are investigated only in a full comparison, and only where there is a gap to explain", () => {
+  test("runs with a feature disabled occur only in a full comparison, and only to explain a difference", () => {
     const wanted = { arms: ["raft", "zookeeper-design"], rounds: 2, metrics: null } as const;
     const quick = planned({ ...wanted, isFull: false }, PROFILES.equal);
     expect(quick.map(({ round, arm }) => `${round} ${nameOf(arm)}`)).toEqual([
@@ -95,7 +95,7 @@ describe("the measurement schedule", () => {
       ({ round, arm, experiments }) => experiments.map(({ title }) => `${round} ${nameOf(arm)}: ${title}`),
     );
 
-  test("requested faults and kills run alone in every round, and separate controllers get only faults", () => {
+  test("requested faults and kills replace other experiments, and dedicated controllers get no kills", () => {
     expect(steps({ faults: ["controller-frozen"], kills: "3", rounds: "2" })).toEqual([
       "1 raft: controller frozen",
       "1 raft: controller kills",
@@ -129,7 +129,7 @@ describe("an experiment is repeated", () => {
       ...{ metric: "memory", arm, without: null, case: "", partitions: null, round: i + 1, value },
     }));
 
-  test("until the median of every arm has moved by a tenth at most over the last two rounds", () => {
+  test("until each cluster variant's median has changed by at most 10 % over the last two repetitions", () => {
     const still = values("raft", [100, 104, 98, 101, 100]);
     expect(isSteady(still)).toBe(true);
     expect(isSteady([...still, ...values("zookeeper", [300, 310, 290, 305, 300])])).toBe(true);
@@ -138,7 +138,7 @@ describe("an experiment is repeated", () => {
     expect(isSteady([])).toBe(false);
   });
 
-  test("equally for all arms of a round, and no more often with a property disabled than enabled", () => {
+  test("equally often for all cluster variants, and no more often with a feature disabled than enabled", () => {
     const [turn] = planned({ arms: ["raft"], rounds: 1, isFull: false, metrics: ["memory"] }, PROFILES.equal);
     if (turn === undefined) throw new Error("nothing is planned");
     const experiment = "an idle cluster";
@@ -155,7 +155,7 @@ describe("an experiment is repeated", () => {
     expect(inRound(4, values("raft", [100, 500, 900]))).toBe(1);
   });
 
-  test("under a fault until its gaps are steady", () => {
+  test("under a fault until the measured duration of the client's outage is stable", () => {
     const wanted = { arms: ["raft"], rounds: 1, isFull: false, metrics: null, faults: FAULTS.slice(0, 1) } as const;
     const experiments = planned(wanted, PROFILES.equal)[0]?.experiments ?? [];
     const after = (gaps: readonly number[]) => {
@@ -184,7 +184,7 @@ describe("fairness", () => {
     directory: "/data",
   });
 
-  test("all arms use the same lease duration and acknowledgement settings", () => {
+  test("all compared cluster variants use the same lease duration and acknowledgement settings", () => {
     const of = ARMS.map((arm) => readSettings(new Map(clusterSettings(plan(arm), 0))).settings);
     const lease = (name: BrokerNumberName) => of.filter((one) => one.has(name)).map((one) => one.number(name));
     expect([...lease("broker.session.timeout.ms"), ...lease("zookeeper.session.timeout.ms")]).toEqual([
@@ -347,7 +347,7 @@ test("messages and bytes are counted only for the requested processes", () => {
 describe("the command line", () => {
   const given = { zookeeper: "none", profile: "equal" } as const;
 
-  test("two arms run without Java, and real ZooKeeper runs on request", () => {
+  test("by default Raft is compared with the built-in ZooKeeper design; real ZooKeeper runs on request", () => {
     expect(compareOptions(given)).toMatchObject({ arms: ["raft", "zookeeper-design"], isFull: false, metrics: null });
     expect(compareOptions({ ...given, zookeeper: "auto" }).arms).toEqual(ARMS);
     expect(compareOptions({ ...given, arms: ["raft", "zookeeper"] }).arms).toEqual(["raft", "zookeeper"]);

@@ -33,7 +33,7 @@ test("a slowdown of a whole round counts neither as a difference nor as noise", 
   expect(found.noise).toBeCloseTo(0.02, 9);
 });
 
-test("arms with unpaired rounds are compared by the variance of both", () => {
+test("variants measured in different repetitions are compared using the variance of both", () => {
   const late = samples(200, 210, 190).map(({ round, value }) => ({ round: round + 10, value }));
   expect(compare(samples(100, 105, 95), late, []).outcome).toBe("more");
   expect(compare(samples(190, 220, 205), late, []).outcome).toBe("alike");
@@ -41,7 +41,7 @@ test("arms with unpaired rounds are compared by the variance of both", () => {
 });
 
 describe("for any measurements,", () => {
-  test("an arm does not differ from itself", () => {
+  test("a series compared with itself shows no difference", () => {
     fc.assert(
       fc.property(values({ minLength: 2, maxLength: 12 }), (all) => {
         expect(compare(samples(...all), samples(...all), [])).toMatchObject({ outcome: "alike" });
@@ -93,7 +93,7 @@ describe("for any measurements,", () => {
   });
 });
 
-test("a difference between two runs of one arm raises the estimate of the noise", () => {
+test("a difference between two runs of the same cluster variant raises the noise estimate", () => {
   const [first, second] = [samples(100, 101, 99, 100), samples(120, 121, 119, 120)];
   expect(compare(first, second, []).outcome).toBe("more");
   expect(compare(first, second, [0.3, -0.4, 0.35, -0.2]).outcome).toBe("alike");

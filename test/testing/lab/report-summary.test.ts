@@ -31,7 +31,7 @@ function summaryOf(...measurements: readonly (readonly Measurement[])[]): Summar
   return summarize({ ...sample, faults: [], timelines: [], measurements: measurements.flat() });
 }
 
-test("a row has median and range of each arm, and how it compares with the first", () => {
+test("a summary row has each cluster variant's median and range, and compares it with the first variant", () => {
   const { arms, rows } = summaryOf(measured("zookeeper", [1_900, 2_100, 2_000]), measured("raft", [95, 105, 100]));
   expect(arms).toEqual(["raft", "zookeeper"]);
   expect(rows).toHaveLength(1);
@@ -74,7 +74,7 @@ test("failovers are split into four stages, and the frozen controller comes befo
   ]);
 });
 
-test("more is better for some metrics", () => {
+test("a higher value is rated as better for a throughput metric such as ISR changes", () => {
   const changes = (arm: Measurement["arm"], values: readonly number[]) =>
     measured(arm, values).map((one): Measurement => ({ ...one, metric: "isr-changes" }));
   const { rows } = summaryOf(changes("raft", [100, 110, 105]), changes("zookeeper", [900, 1_000, 950]));
@@ -86,7 +86,7 @@ describe("the verdict", () => {
     expect(summaryOf(measured("raft", [1]), measured("zookeeper", [1_000])).rows[0]?.versus[0]?.result).toBe("open");
   });
 
-  test("is a tie between an arm and its copy", () => {
+  test("is a tie between two cluster variants with identical measurements", () => {
     const copy = sample.measurements
       .filter(({ arm, without }) => arm === "raft" && without === null)
       .flatMap((one): Measurement[] => [one, { ...one, arm: "zookeeper" }]);
@@ -95,7 +95,7 @@ describe("the verdict", () => {
     expect(rows.flatMap(({ versus }) => versus.map(({ result: verdict }) => verdict))).toEqual(rows.map(() => "tie"));
   });
 
-  test("is a tie where an arm differs from itself as much as from the other", () => {
+  test("is a tie if two runs of one cluster variant differ as much as the two variants do", () => {
     const arms = [measured("raft", [100, 101, 102]), measured("zookeeper", [120, 121, 122])] as const;
     expect(summaryOf(...arms).rows[0]?.versus[0]?.result).toBe("worse");
     const again = measured("raft", [130, 80, 125], "nothing");
@@ -131,7 +131,7 @@ describe("ranges that do not overlap", () => {
   });
 });
 
-test("an arm that is measured alone, and twice, is compared with itself", () => {
+test("a single cluster variant that is measured twice is compared with itself", () => {
   const { arms, compared, rows } = summaryOf(
     measured("raft", [100, 105, 95]),
     measured("raft", [102, 99, 101], "nothing"),
@@ -159,7 +159,7 @@ test("a fault that was tried several times is rated by its worst result", () => 
   expect(worstOutcome([bad], one.fault, "zookeeper")).toBeUndefined();
 });
 
-describe("a cause", () => {
+describe("a feature tested as the cause of a performance gap between two cluster variants", () => {
   const gap = [measured("raft", [100, 110, 90]), measured("zookeeper", [1_100, 1_110, 1_090])] as const;
 
   test("explains the part of the gap that disappears when it is disabled", () => {
@@ -170,13 +170,13 @@ describe("a cause", () => {
     expect(causes.map(isClear)).toEqual([true]);
   });
 
-  test("can be a property of the better arm, whose removal narrows the gap", () => {
+  test("can belong to the faster variant, so that disabling it narrows the gap", () => {
     const { causes } = summaryOf(...gap, measured("raft", [600, 610, 590], "a warm standby"));
     expect(causes[0]).toMatchObject({ arm: "raft", against: "zookeeper" });
     expect(causes[0]?.share).toBeCloseTo(0.5, 9);
   });
 
-  test("widens the gap where the arm is worse without it", () => {
+  test("has a negative share of the gap if the slower variant gets even slower without it", () => {
     expect(summaryOf(...gap, measured("zookeeper", [2_100, 2_110, 2_090], "batches")).causes[0]?.share).toBeCloseTo(
       -1,
       9,

@@ -43,7 +43,7 @@ test.each(COMPARISONS)("the table of %s is plain text that fits a terminal", (_,
   expect(table.split("\n").filter((line) => line.length > 120)).toEqual([]);
 });
 
-test("the table of a whole comparison", async () => {
+test("the text table of a complete comparison matches its stored snapshot", async () => {
   await expect(`${summaryTable(sampleResults(1))}\n`).toMatchFileSnapshot("sample-table.txt");
 });
 

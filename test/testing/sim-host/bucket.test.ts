@@ -44,7 +44,7 @@ test("a write can take effect although it failed or its writer crashed", async (
   expect(bucket.keys()).toEqual(["crashed", "late", "lost"]);
 });
 
-test("a hanging request ends with its timeout, its store or the outage", async () => {
+test("a hanging request ends when it times out, its client is closed, or the outage ends", async () => {
   const { sim, bucket, store, other } = setUp();
   sim.at(40_000, bucket.inject({ outage: "hang" }));
   await sim.drive(() => fails(store.list("")));

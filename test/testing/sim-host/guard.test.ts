@@ -29,7 +29,7 @@ const REACHES: readonly (readonly [string, () => unknown])[] = [
   ["promisify(setTimeout)", () => promisify(setTimeout)(1)],
 ];
 
-test("the globals throw during a simulation's events and their promises, and work again afterwards", async () => {
+test("nondeterministic globals throw inside simulated events and their promises, and work afterwards", async () => {
   const sim = new Simulation({ seed: 1 });
   const world = sim.machine("n1").start().world({ role: "broker" });
   const caught = new Map<string, unknown>();

@@ -209,7 +209,7 @@ describe("a link", () => {
     expect([client.end, server.end]).toEqual(["timed-out", null]);
   });
 
-  test("also ends idle connections, regardless of when it went down", async () => {
+  test("that drops all packets also times out idle connections, regardless of when it went down", async () => {
     for (let seed = 0; seed < 40; seed++) {
       const { sim, client } = await connected(seed);
       sim.at(sim.nowMs + seed * 1_000.1, () => sim.network.fault(["a"], ["b"], { state: "black-hole" }));

@@ -11,7 +11,7 @@ import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import { payload } from "../../../src/testing/simulator/workload/payload.js";
 import { acknowledgementBatches, acquiredIn } from "../../../src/testing/simulator/workload/share-session.js";
 
-test("extras only add to a plan, and most seeds keep their original plan", () => {
+test("optional features only add to a generated simulation plan, and most seeds get none of them", () => {
   let kept = 0;
   for (let seed = 1; seed <= 50; seed++) {
     const plain = drawPlan(seed, { extras: [] });
@@ -62,7 +62,7 @@ test.each([
     ],
   ],
 ])(
-  "the plan for the mutants of %s passes on unmutated code and reaches its coverage points",
+  "the simulation plan for mutation tests of %s passes on unmutated code and meets its coverage goals",
   async (name, points) => {
     const plan = readPlan(readFileSync(join(__dirname, `../../harness/mutants/plans/${name}.json`), "utf8"));
     const { violations, sometimes } = await runPlan(plan, PARTS);

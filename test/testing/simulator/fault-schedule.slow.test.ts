@@ -67,7 +67,7 @@ test("a one-time sync failure occurs only once, regardless of other disk faults"
   expect(disk.syncOutcome()).toBe("ok");
 });
 
-test("a fault outside the core ends with the core's faults if it would later kill the controller", async () => {
+test("a fault that would later kill the controller ends when the first group of nodes is healed", async () => {
   const quiet = isolated(1, 100, 5_000);
   const { sim, dealing } = dealt(quiet, { ...isolated(2, 100, 5_000), with: { ...quiet.with, leaderFalls: true } });
   const cut = () => ["n1", "n2"].map((name) => sim.network.link(name, "n3").faults.state);

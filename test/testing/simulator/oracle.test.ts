@@ -1807,7 +1807,7 @@ describe("each rule detects its violations and nothing else", () => {
       });
     });
     excused?.forEach(([terms, tell], i) => {
-      test(`${rule}: a history is accepted only if the run's allowances excuse it (${i + 1})`, () => {
+      test(`${rule}: a violating history is accepted only if the run is configured to allow it (${i + 1})`, () => {
         const excusing = new Tale(terms);
         tell(excusing);
         expect(excusing.violations).toEqual([]);

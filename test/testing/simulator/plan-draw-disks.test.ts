@@ -14,7 +14,7 @@ test.each(LOG_DIR_KINDS)("at least one seed in twenty has %s, on nodes with seve
   for (const { settings } of drawn) expect(settings["log.dirs"]).toContain(",");
 });
 
-test("disks fill up both under topics that request deletion and under topics with the default", () => {
+test("generated plans fill disks both with and without topics that delete records under disk pressure", () => {
   const filled = withFaults(DISK_SPACE_KINDS);
   const said = filled.flatMap(({ topics }) => topics.map(({ configs }) => configs[UNDER_PRESSURE]));
   expect(new Set(said)).toEqual(new Set(["delete", undefined]));

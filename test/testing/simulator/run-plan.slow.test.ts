@@ -48,7 +48,7 @@ describe("a run", () => {
 });
 
 test(
-  "a core of one previously isolated and one restarted node accepts writes without the third node",
+  "a healed majority, one node formerly isolated and one restarted, accepts writes without the third",
   async () => {
     const result = await runPlan(
       {
@@ -89,7 +89,7 @@ test(
 test.each([
   { state: "stalled", way: "out" },
   { state: "black-hole", way: "in" },
-])("a core node that starts isolated from the controller ($way) is ready once the controller is gone", async (cut) => {
+])("a node that starts isolated from the controller ($way) becomes ready once that controller is gone", async (cut) => {
   const result = await runPlan(
     {
       ...plan("outside"),
@@ -131,7 +131,7 @@ test(
   LONG_MS,
 );
 
-test("a plan is data: drawn twice it is equal, and it survives JSON", () => {
+test("generating a simulation plan twice from one seed gives equal plans, which round-trip through JSON", () => {
   const drawn = plan("p1", ["kill", "power-loss"]);
   expect(plan("p1", ["kill", "power-loss"])).toEqual(drawn);
   expect(JSON.parse(JSON.stringify(drawn))).toEqual(drawn);

@@ -22,7 +22,7 @@ function result(change: Partial<RunResult> = {}): RunResult {
   };
 }
 
-test("a seed counts only if it reaches every minimum threshold", () => {
+test("a simulation seed counts only if its run had enough faults, requests and acknowledged records", () => {
   expect(vacuousReason(result())).toBeNull();
   expect(vacuousReason(result({ faultsMs: 59_999 }))).toContain("time under faults");
   expect(vacuousReason(result({ acknowledged: { none: 900, leader: 600, all: 399 } }))).toContain(
@@ -35,7 +35,7 @@ test("a seed counts only if it reaches every minimum threshold", () => {
   expect(vacuousReason(result({ requests: { ok: 995, failed: 5, unknown: 0 } }))).toContain("failed requests");
 });
 
-test("the tally reports unreached points, faults that rarely took effect, and violations", () => {
+test("the summary of all seeds reports missed coverage goals, rarely effective faults, and violations", () => {
   const wanted = { seeds: 2, kinds: ["kill", "freeze"], points: ["torn tail cut"] };
   const tally = new SeedTally();
   tally.add(result());
@@ -52,7 +52,7 @@ test("the tally reports unreached points, faults that rarely took effect, and vi
   expect(tally.lacks(wanted)).toContain("two faults at once in 2 of 5 seeds only");
 });
 
-test("a seed with several excused losses counts once, and other excuses do not count as losses", () => {
+test("a seed with several permitted data losses counts once, and other exemptions do not count as losses", () => {
   const tally = new SeedTally();
   tally.add(result({ excuses: { "lost-by-election": 3, "lost-with-acks-1": 1 } }));
   tally.add(result({ excuses: { "lost-by-election": 1 } }));

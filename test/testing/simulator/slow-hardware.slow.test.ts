@@ -42,12 +42,12 @@ test("a cluster with full ISRs that acknowledges nothing is not live", async () 
   expect(excuses).toEqual({});
 });
 
-test("a run counts the excuses that it grants", async () => {
+test("a simulation run counts how often it exempts a failure from an invariant, such as for a slow disk", async () => {
   const { violations, excuses } = await runPlan(drawNarrowPlan("1", "stalled-directory"), PARTS);
   expect([violations, excuses]).toEqual([[], { "slow-disk": 1 }]);
 });
 
-test("the manual lists every excuse and every profile", () => {
+test("the manual lists every invariant exemption and every slow-hardware profile of the simulator", () => {
   const page = (name: string) => readFileSync(join(__dirname, "../../../docs/internals", name), "utf8");
   for (const excuse of EXCUSES) expect(page("invariants.md")).toContain(`| \`${excuse}\``);
   for (const profile of NARROW_PROFILES) expect(page("simulator.md")).toContain(`\`${profile}\``);

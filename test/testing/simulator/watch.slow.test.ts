@@ -80,7 +80,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
     LONG_MS,
   );
 
-  test("is short, and describes both failovers", () => {
+  test("lasts under 30 s, and its recording has captions that describe two failovers", () => {
     expect(whole.endMs).toBeLessThan(30_000);
     expect(electionsIn(roleHistoriesOf(whole.frames))).toHaveLength(3);
     let texts = textsOf(whole);
@@ -99,7 +99,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
     expect(pictures.flatMap(({ svg }) => flawsOf(svg))).toEqual([]);
   });
 
-  test("under a frame limit drops individual log steps first, then its beginning, and reports that", () => {
+  test("over its frame limit drops log replication frames first, then the oldest frames, and says so", () => {
     expect(whole.omitted).toBeNull();
     expect(thinned.frames.length).toBeLessThanOrEqual(100);
     expect(thinned.omitted).toContain("Every change of a role is there");
@@ -111,7 +111,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
 });
 
 test(
-  "a recorder adds no World call at which a crash could occur, and a violation ends the recording",
+  "recording a simulation does not change its course, and an invariant violation ends the recording",
   async () => {
     const plan = drawPlan("watched", { nodes: 3, faults: ["kill-at-call", "freeze", "one-way"], faultsMs: 8_000 });
     const parts: Parts = {

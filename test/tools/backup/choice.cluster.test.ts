@@ -71,7 +71,7 @@ test("an empty newest backup does not make a restore silently choose an older cl
   expect(await valuesOf(target)).toEqual(["new"]);
 });
 
-test("a restore still prints the notes about a cluster that it did not choose", async () => {
+test("a restore warns about deleted topics even in the backups of a cluster that it did not select", async () => {
   const { source, store, send } = await stage();
   await send(["a"]);
   await backedUp(source, store);

@@ -46,14 +46,17 @@ test("for a recreated topic, the advice names the backup of the deleted topic", 
   expect(await valuesOf(source)).toEqual(["new"]);
 });
 
-test.each([1, 2])("a topic that the last %i backups lack is offered first", async (nights) => {
-  const { source, store } = await afterDeletion();
-  for (let i = 0; i < nights; i++) await backedUp(source, store);
-  const message = await messageOf(restored(source, store));
-  expect(commandsIn(message)[0]).toBe(`kontiki restore --from ${store.location} --topic orders`);
-  await follow(message, source);
-  expect([await valuesOf(source), await valuesOf(source, "logs")]).toEqual([["a", "b"], ["line"]]);
-});
+test.each([1, 2])(
+  "if the last %i backups lack a deleted topic, the restore error first suggests restoring that topic",
+  async (nights) => {
+    const { source, store } = await afterDeletion();
+    for (let i = 0; i < nights; i++) await backedUp(source, store);
+    const message = await messageOf(restored(source, store));
+    expect(commandsIn(message)[0]).toBe(`kontiki restore --from ${store.location} --topic orders`);
+    await follow(message, source);
+    expect([await valuesOf(source), await valuesOf(source, "logs")]).toEqual([["a", "b"], ["line"]]);
+  },
+);
 
 test("a topic that was recreated after the newest backup is offered under another name", async () => {
   const { source, store, id, makeAnew } = await afterDeletion();

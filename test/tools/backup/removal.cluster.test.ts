@@ -117,7 +117,7 @@ describe("prune", () => {
     expect(listed.slice(0, 3)).toEqual(["running/", "running/", "data/"]);
   });
 
-  test("never sees a manifest whose file was removed during its backup", async () => {
+  test("that removes a data file needed by a running backup makes that backup fail without a manifest", async () => {
     const { source, store, older, newer, newest } = await twoBackups();
     const list = async (prefix: string) => {
       const found = await store.list(prefix);
@@ -268,7 +268,7 @@ describe("restore", () => {
     expect(await valuesOf(target)).toEqual(["own"]);
   });
 
-  test("only --standby changes and removes settings, and it keeps the cluster's own", async () => {
+  test("only --standby updates or removes existing settings, and it keeps those set only on the target", async () => {
     const { source, store } = await stage();
     const target = await emptyCluster();
     const [CHANGED, REMOVED, OWN] = ["message.max.bytes", "log.segment.bytes", "log.retention.ms"] as const;

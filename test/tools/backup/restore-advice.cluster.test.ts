@@ -182,48 +182,51 @@ test("records that are seconds out of order produce a note, and ordered records 
   expect(await notesOf(wanted.untilMs + MINUTE_MS)).toEqual([]);
 });
 
-test.each([false, true])("a compacted topic is not silently emptied; an earlier backup: %s", async (hasEarlier) => {
-  const config = {
-    "cleanup.policy": "compact",
-    "segment.ms": 1_000,
-    "min.cleanable.dirty.ratio": 0,
-    "delete.retention.ms": 0,
-  };
-  const { source, store, producer, send } = await stage({ topics: { orders: { config }, log: {}, late: {} } });
-  const put = (value: string, timestamp: number) =>
-    producer.send({ topic: "orders", messages: [{ key: "k", value, timestamp: String(timestamp) }] });
-  await put("early", Date.now() - MINUTE_MS);
-  await send(["a"], { topic: "log" });
-  const earlier = hasEarlier ? (await backedUp(source, store)).data.id : null;
-  const untilMs = Date.now() + 1;
-  await until(() => expect(Date.now()).toBeGreaterThan(untilMs));
-  await send(["b"], { topic: "late" });
-  await put("never read", untilMs + 2_000); // makes the next backup read the whole log again
-  await put("late", untilMs + 4_000);
-  await until(async () => {
-    await source.advance("1m");
-    expect(await valuesOf(source)).toEqual(["late"]);
-  });
-  await backedUp(source, store);
+test.each([false, true])(
+  "--until does not silently restore a compacted topic as empty; an earlier backup exists: %s",
+  async (hasEarlier) => {
+    const config = {
+      "cleanup.policy": "compact",
+      "segment.ms": 1_000,
+      "min.cleanable.dirty.ratio": 0,
+      "delete.retention.ms": 0,
+    };
+    const { source, store, producer, send } = await stage({ topics: { orders: { config }, log: {}, late: {} } });
+    const put = (value: string, timestamp: number) =>
+      producer.send({ topic: "orders", messages: [{ key: "k", value, timestamp: String(timestamp) }] });
+    await put("early", Date.now() - MINUTE_MS);
+    await send(["a"], { topic: "log" });
+    const earlier = hasEarlier ? (await backedUp(source, store)).data.id : null;
+    const untilMs = Date.now() + 1;
+    await until(() => expect(Date.now()).toBeGreaterThan(untilMs));
+    await send(["b"], { topic: "late" });
+    await put("never read", untilMs + 2_000); // makes the next backup read the whole log again
+    await put("late", untilMs + 4_000);
+    await until(async () => {
+      await source.advance("1m");
+      expect(await valuesOf(source)).toEqual(["late"]);
+    });
+    await backedUp(source, store);
 
-  const message = await messageOf(restored(source, store, { untilMs, replace: true }));
-  const target = await emptyCluster();
-  if (earlier !== null) {
-    expect(message).toContain(`compaction has removed the records of orders\n  use --backup ${earlier}`);
-    await restored(target, store, { untilMs, backup: earlier });
-    return expect(await valuesOf(target)).toEqual(["early"]);
-  }
-  expect(message).toContain("nothing was restored: no records to restore for orders: compaction");
-  expect(await messageOf(restored(target, store, { untilMs, topics: ["orders"] }))).toContain(
-    "no records to restore for orders",
-  );
-  const { text } = await restored(target, store, { untilMs });
-  expect(text).toMatch(
-    /note: no records to restore for orders: compaction.*\nnote: no records to restore for late: all are later/,
-  );
-  await follow(text, target);
-  expect(await valuesOf(target, "orders-restored")).toEqual(["late"]);
-});
+    const message = await messageOf(restored(source, store, { untilMs, replace: true }));
+    const target = await emptyCluster();
+    if (earlier !== null) {
+      expect(message).toContain(`compaction has removed the records of orders\n  use --backup ${earlier}`);
+      await restored(target, store, { untilMs, backup: earlier });
+      return expect(await valuesOf(target)).toEqual(["early"]);
+    }
+    expect(message).toContain("nothing was restored: no records to restore for orders: compaction");
+    expect(await messageOf(restored(target, store, { untilMs, topics: ["orders"] }))).toContain(
+      "no records to restore for orders",
+    );
+    const { text } = await restored(target, store, { untilMs });
+    expect(text).toMatch(
+      /note: no records to restore for orders: compaction.*\nnote: no records to restore for late: all are later/,
+    );
+    await follow(text, target);
+    expect(await valuesOf(target, "orders-restored")).toEqual(["late"]);
+  },
+);
 
 test("a restore reports that it is partial for a backup of some topics, or groups without their topics", async () => {
   const { source, store } = await stage({ topics: { orders: {}, payments: {} } });
@@ -247,7 +250,7 @@ test("a dry run reports a setting in the backup that would delete records of liv
   );
 });
 
-test("the suggested command resets a raised retention", async () => {
+test("a restore that raises retention to keep old records suggests a command that resets it", async () => {
   const { store } = await withTimes([-30 * 24 * 60]);
   const target = await emptyCluster();
   await follow((await restored(target, store)).text, target);

@@ -190,10 +190,13 @@ test.each([
   [{ start: 5, end: 8 }, true, ["ends at offset 8, not 9"], []],
   [{ start: 5, end: 10 }, false, [], ["producers have written"]],
   [null, true, ["were deleted"], []],
-])("a log of %j is compared with the offsets 5 to 8 of a backup", (found, mayBeShortened, problems, notes) => {
-  const like = (texts: readonly string[]) => texts.map((one) => expect.stringContaining(one) as string);
-  expect(differences([{ key: "orders-0", wanted: { start: 5, end: 9 }, found, mayBeShortened }])).toEqual({
-    problems: like(problems),
-    notes: like(notes),
-  });
-});
+])(
+  "a restored log with the range %j is checked for missing or extra offsets against the backup's 5 to 8",
+  (found, mayBeShortened, problems, notes) => {
+    const like = (texts: readonly string[]) => texts.map((one) => expect.stringContaining(one) as string);
+    expect(differences([{ key: "orders-0", wanted: { start: 5, end: 9 }, found, mayBeShortened }])).toEqual({
+      problems: like(problems),
+      notes: like(notes),
+    });
+  },
+);

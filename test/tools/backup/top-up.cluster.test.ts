@@ -41,7 +41,7 @@ function counting(store: Store, most = Infinity) {
   return { sizes, store: altered(store, { get }) };
 }
 
-test("only new files are read, even after a prune; an older backup or foreign records are rejected", async () => {
+test("a repeated restore reads only new files, and rejects an older backup or records written by others", async () => {
   const { source, store, send } = await stage();
   const target = await emptyCluster();
   for (const value of "abc") await send([value]);
@@ -218,7 +218,7 @@ test("a key whose tombstone is in no backup fails the restore, and --replace fix
 });
 
 test.each([1, 4, 13])(
-  "under compaction a standby has the source's keys, or the restore fails over a key, seed %i",
+  "a compacted standby has the source's keys, or the restore reports keys deleted there, seed %i",
   async (seed) => {
     let state = seed * 7_919;
     const below = (n: number) => (state = (state * 48_271) % 2_147_483_647) % n;

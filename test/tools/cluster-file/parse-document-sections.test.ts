@@ -6,7 +6,7 @@ const problems = (text: string) =>
   readClusterFile(Buffer.from(text)).problems.map((one) => `${one.line}: ${one.message}`);
 const setting = (name: string, value: string) => `topics:\n  a:\n    config:\n      ${name}: ${value}`;
 
-test("units become Kafka's numbers, shortcuts become ACLs, and hours a setting that can change while brokers run", () => {
+test("units are parsed to numbers, permission shortcuts to ACLs, and retention hours to log.retention.ms", () => {
   const { topics, acls, quotas, settings } = fileOf(SAMPLE);
   expect(topics[0]).toEqual({
     line: 3,

@@ -130,8 +130,10 @@ test.each<[string, { [name: string]: string }, readonly string[]]>([
   [`settings: {log.retention.hours: 1}\n${ofA("retention.ms: 7d")}`, {}, []],
   [`settings: {log.retention.hours: 1}\n${ofA("retention.ms: default")}`, { "retention.ms": "-1" }, ["older"]],
   ["settings: {log.cleanup.policy: compact}", {}, ["superseded"]],
-])("%j on a topic with %j risks %j", (text, own, kinds) =>
-  expect(risksOf(fileOf(text), cluster({ a: topic(own) })).map(({ loses }) => loses.kind)).toEqual(kinds),
+])(
+  "applying %j to a topic with the settings %j is flagged as deleting these kinds of records: %j",
+  (text, own, kinds) =>
+    expect(risksOf(fileOf(text), cluster({ a: topic(own) })).map(({ loses }) => loses.kind)).toEqual(kinds),
 );
 
 test.each<[string, { [name: string]: string }, string]>([

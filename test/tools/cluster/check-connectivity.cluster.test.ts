@@ -28,7 +28,7 @@ const at = (address: string) => ({ host: address.split(":")[0] ?? "", port: Numb
 const connect = (reach: ConnectOptions = world, address = cluster.bootstrap[0] ?? "") =>
   KafkaClient.connect(reach, [at(address)], 10_000);
 
-test("a cluster whose brokers are all reachable at their advertised addresses", async () => {
+test("the check passes if all brokers are reachable at their advertised addresses", async () => {
   const client = await connect();
   const { text, data, exitCode } = await check(client);
   expect(exitCode).toBe(0);
@@ -137,9 +137,12 @@ test.each([
   ["b1.example.com", "timed-out", REACHED, /firewalls/],
   ["b0.example.com", "refused", REACHED, /port 31090 of the same machine responds/],
   ["2001:db8::1", "unreachable", REACHED, /firewalls/],
-] as const)("the usual causes: %s, %s", (host, code, reached, advice) => {
-  expect(diagnose({ kind: "unreachable", code }, { host, port: 9094 }, reached).advice).toMatch(advice);
-});
+] as const)(
+  "the advertised host %s with the connection error %s gets advice for the likely cause",
+  (host, code, reached, advice) => {
+    expect(diagnose({ kind: "unreachable", code }, { host, port: 9094 }, reached).advice).toMatch(advice);
+  },
+);
 
 const topics = async (client: KafkaClient) =>
   ((await listTopics(client, { internal: false })).data as readonly { readonly name: string }[]).map((one) => one.name);

@@ -65,7 +65,7 @@ test("status mentions Kafka's leftover files after a takeover, and advises no in
   ]);
 });
 
-test("status reports each problem disk, what fills it, and the fix; the level near is still healthy", () => {
+test("status reports each problem disk, its contents and the fix; a disk only near its reserve is healthy", () => {
   const disks = diskStatuses(troubled);
   expect(diskProblems(disks)).toEqual([
     "disk /a of broker 1 has less free space than its reserve of 10 MiB and rejects writes",

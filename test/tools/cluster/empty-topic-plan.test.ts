@@ -18,7 +18,7 @@ test("a group misses the records between its offset and the deletion offset, in 
   expect(unreadIn(cuts, new Map([5, 25, 40].entries()))).toBe(20 + 5);
 });
 
-test("--before takes a bare number for an offset, and refuses what is neither", () => {
+test("--before reads a bare number as an offset, and rejects input that is neither an offset nor a time", () => {
   expect(["1798761599", "-7d", "@1798761599"].map(offsetOrTime)).toMatchObject([
     1798761599,
     { agoMs: 604_800_000 },

@@ -197,7 +197,7 @@ test("the advice for a compacted topic names what blocks compaction, and never s
   expect(said).not.toContain("retention");
 });
 
-test("early deletion is reported everywhere for a day, even after a restart", async () => {
+test("deletion under disk pressure is shown by commands and the console for a day, even after a restart", async () => {
   await start();
   await create("orders", { [UNDER_PRESSURE]: "delete" });
   await create("other");

@@ -262,7 +262,7 @@ test("a broker that restarts without the URL is reported", async () => {
   expect((await checked()).text).toContain("broker 3: remote.log.storage.url is not set");
 });
 
-test("check finds each missing permission, wrong bytes and a different bucket, and leaves nothing behind", async () => {
+test("the bucket check detects missing permissions, corrupt reads and a wrong bucket, and cleans up", async () => {
   const { stage, checked } = await start();
   const { bucket } = stage;
   expect(await checked()).toMatchObject({ exitCode: 0, data: { bucket: { result: "ok" } } });

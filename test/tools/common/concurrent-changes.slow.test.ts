@@ -122,7 +122,7 @@ describe("topics", () => {
     expect(await limit()).toBe("1");
   });
 
-  test("empty fails if one leader rejects it, and reports the partition that was emptied", async () => {
+  test("emptying a topic fails if one leader rejects it, and reports the partition that was emptied", async () => {
     await cluster.createTopic("half", [1, 2]);
     for (const partition of [0, 1]) await cluster.produce("half", partition, ["0", "1"]);
     const denied = { partitionIndex: 1, lowWatermark: -1n, errorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };

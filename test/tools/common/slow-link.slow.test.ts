@@ -66,7 +66,7 @@ test("a transfer that fails after minutes is retried for another two minutes", a
   expect(failuresMs).toHaveLength(4);
 });
 
-test("a view waits for a broker whose response is arriving", async () => {
+test("a console page waits for a broker whose large response is still arriving over a slow link", async () => {
   const { run } = await start();
   const view = await run((client) =>
     withViewPoll(client, new ViewCache(), async (visit) => {

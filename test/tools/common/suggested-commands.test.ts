@@ -13,7 +13,7 @@ test("a command names its cluster once, unless that is the default one", () => {
   expect(adviserFor(null).offer("kontiki check")).toBe('"kontiki check"');
 });
 
-test("a last-resort command uses quotes that the console does not offer for copying", () => {
+test("the console shows a risky last-resort command in typographic quotes, so it gets no copy button", () => {
   const command = "kontiki brokers unregister 3";
   expect(adviserFor(OTHER).lastResort(command)).toBe(`"${command} --bootstrap ${OTHER}"`);
   expect(adviserFor(OTHER, "console").lastResort(command)).toBe(`“${command} --bootstrap ${OTHER}”`);

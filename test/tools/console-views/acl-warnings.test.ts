@@ -22,7 +22,7 @@ test.each<[string, Partial<AclChange>, boolean]>([
   ["the same, with unknown settings", { before: [], added: onCluster({ allow: ["bob"] }), settings: null }, true],
   ["denying oneself a topic from an address", { added: reading({ deny: ["ann"], host: ["10.0.0.5"] }) }, true],
   ["allowing oneself a topic from an address", { added: reading({ allow: ["ann"], host: ["10.0.0.5"] }) }, false],
-])("%s: whether it locks the user out", (_, change, locksOut) => {
+])("an ACL change (%s) is flagged only if it could lock out the user who makes it", (_, change, locksOut) => {
   expect(warnings(change).locksOut).toBe(locksOut);
 });
 

@@ -16,7 +16,7 @@ async function loads(
   return loaded;
 }
 
-test("a cheap value is loaded at each poll, and an expensive one takes less than 0.2 % of the time", async () => {
+test("a cheap value is reloaded at each poll, and reloading an expensive one uses under 0.2 % of the time", async () => {
   expect(await loads(new CostCache(), 20, () => 1)).toHaveLength(10);
   for (const burst of [0, 2]) {
     const { length } = await loads(new CostCache({ burst }), 36_000, () => 200);
@@ -25,7 +25,7 @@ test("a cheap value is loaded at each poll, and an expensive one takes less than
   }
 });
 
-test("a change is loaded immediately, and so are the next two changes", async () => {
+test("a value is reloaded immediately when it changes, and a burst of two more expensive loads is allowed", async () => {
   const isChanging = (second: number) => second >= 10;
   expect(await loads(new CostCache({ burst: 2 }), 60, (second) => (isChanging(second) ? 200 : 0))).toEqual([
     0, 2, 4, 6, 8, 10, 12, 14,

@@ -272,7 +272,7 @@ test("a leaderless partition and a corrupt batch are reported, and the rest is s
     expect(notesOf(steps)).toEqual(["Offsets 20 to 29 (10) of partition 0 are omitted: corrupt on disk."]);
 });
 
-test("a step waits for a free concurrency slot before it reads", async () => {
+test("reading a page of records waits while the limit on concurrent reads is reached", async () => {
   await stage.create("turns", 1);
   await stage.append("turns", 0, [stage.record("paris", "1")]);
   const turns = new StepTurns(1);

@@ -58,7 +58,7 @@ test.each(["older", "newer"] as const)(
   },
 );
 
-test("other binary data causes few requests and no note", async () => {
+test("searching binary records that have no schema causes few registry requests and no warning", async () => {
   let calls = 0;
   const found = await search(upTo(3_000), () => (calls++, Promise.resolve(registryError(40403, "none"))), "newer");
   expect(found.notes).toEqual([]);

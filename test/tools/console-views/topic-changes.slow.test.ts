@@ -84,7 +84,7 @@ test("a setting accepts units, can be reset to its default, and does not overwri
   expect(await now()).toBe(usual);
 });
 
-test("a retention preview counts the records to delete, and a count of zero expires if some appear", async () => {
+test("a retention preview counts the records to delete, and is rejected as stale if zero no longer holds", async () => {
   await cluster.createTopic("aging", [1]);
   const form = { topic: "aging", name: "retention.ms", value: "1h" };
   const harmless = await configure(form);
@@ -144,7 +144,7 @@ test("a topic that is being written to is deleted, but a topic recreated after t
   expect(await exists("doomed")).toBe(false);
 });
 
-test("previewed dead letters are redriven once, and a later one remains and still counts as given up", async () => {
+test("only previewed dead letters are redriven, once; a later one stays and still counts as discarded", async () => {
   await cluster.createTopic("mails", [1, 2]);
   await cluster.createTopic("dlq.mails", [3], { "errors.deadletterqueue.group.enable": "true" });
   const view = () => ask((client) => deadLettersView(client, "mailers"));

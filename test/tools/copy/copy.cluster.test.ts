@@ -117,7 +117,7 @@ test("a lost acknowledgement neither duplicates a record nor miscounts it", asyn
   await expectEqual(both);
 });
 
-test("records of another producer in the target stop the copy, before it and while it follows", async () => {
+test("another producer's records in the target topic stop a running copy and any later copy", async () => {
   const both = await stage();
   await both.send(["a"]);
   const following = copied(both, { follow: true });

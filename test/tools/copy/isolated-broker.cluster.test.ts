@@ -143,7 +143,7 @@ test("a backup includes a topic that its bootstrap broker did not know", async (
   expect(await countsOf(target, "late")).toHaveLength(1);
 });
 
-test("a backup includes a topic that its bootstrap broker learns of only after the consistent point", async () => {
+test("a backup includes a topic that its bootstrap broker learns of only after the end offsets are read", async () => {
   const { source, store, target } = await clusters();
   await source.createTopics({ late: { partitions: 1 } });
   let isKnown = false;
@@ -156,7 +156,7 @@ test("a backup includes a topic that its bootstrap broker learns of only after t
   expect(await countsOf(target, "late")).toHaveLength(1);
 });
 
-test("a backup includes a topic that is missing from the lookup that follows its verification", async () => {
+test("a backup includes a new topic even if one later metadata response omits it again", async () => {
   const { source, store, target } = await clusters();
   await source.createTopics({ late: { partitions: 1 } });
   let [comparisons, lookups] = [0, 0];
@@ -171,7 +171,7 @@ test("a backup includes a topic that is missing from the lookup that follows its
   expect(await countsOf(target, "late")).toHaveLength(1);
 });
 
-test("a backup completes although a topic is created after every consistent point", async () => {
+test("a backup completes even if another new topic appears each time it has read the end offsets", async () => {
   const { source, store, target } = await clusters();
   const hidden = ["a", "b", "c", "d"];
   await source.createTopics(Object.fromEntries(hidden.map((name) => [name, { partitions: 1 }])));

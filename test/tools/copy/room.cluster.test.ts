@@ -103,7 +103,7 @@ describe.each([
   });
 });
 
-test("the disk space gate counts the bytes that it has admitted, and waiting at it can be stopped", async () => {
+test("a copy counts its in-flight bytes against free disk space, and can be stopped while it waits", async () => {
   const { target } = await stage("keep");
   await withClient(target, async (one) => {
     const [side, warnings] = [new ClusterClient(one), [] as string[]];

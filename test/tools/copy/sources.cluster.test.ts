@@ -123,7 +123,7 @@ test("a fetch is retried without loss if the source abandons its reads from tier
   expect(await valuesOf(both.target)).toEqual(["a", "b", "c"]);
 });
 
-test("a tail is not empty if the response was slow, its last offset has a record, or its end moves", async () => {
+test("a log's last offsets do not count as empty if the fetch was slow, finds a record, or the end moves", async () => {
   const both = await stage();
   const nothing = { records: new Uint8Array(0) };
   await withClient(both.source, async (one) => {

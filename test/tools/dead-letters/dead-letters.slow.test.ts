@@ -335,12 +335,15 @@ describe("a delayed Produce request of an interrupted redrive", () => {
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
-  test.each([Infinity, 1])("of up to %d records is not repeated if it arrives after the scan", async (max) => {
-    await begin();
-    beforeProduce(await interrupt({ max }));
-    await putBack();
-    expect(await bothPartitions()).toBe("abcabcdd");
-  });
+  test.each([Infinity, 1])(
+    "of up to %d records is not duplicated if it arrives just before the next run's first write",
+    async (max) => {
+      await begin();
+      beforeProduce(await interrupt({ max }));
+      await putBack();
+      expect(await bothPartitions()).toBe("abcabcdd");
+    },
+  );
 
   test("is not repeated if it is appended, but not committed yet", async () => {
     await begin();
@@ -537,7 +540,7 @@ describe("an interrupted redrive of version 0.5.0", () => {
     expect(await bothPartitions()).toBe("abcabcdd");
   });
 
-  test("is not repeated if its request arrives after the scan", async () => {
+  test("is not duplicated if its delayed request arrives just before the next run's first write", async () => {
     await begin();
     beforeProduce(await asVersion050(interrupt));
     await putBack();

@@ -96,7 +96,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no ensemble", async () => {
+test("with ZooKeeper, a leaderless partition, missing replicas and a ZooKeeper outage are explained", async () => {
   const stage = await Stage.with({ orders: [[1, 2]], alone: [[3]] }, {}, { "kontiki.coordination": "zookeeper" });
   // Makes node 3 the controller, because a successor would not know why a broker is gone.
   for (const id of [1, 2]) stage.down(id);
@@ -174,7 +174,7 @@ test("a follower that is isolated only from its leader is explained, also when e
   );
 });
 
-test("a group whose coordinator had the only copy of its offsets", async () => {
+test("a group without a coordinator is traced to the killed broker with the only copy of its offsets", async () => {
   const stage = await Stage.with(TOPICS, {}, { "offsets.topic.replication.factor": "1" });
   await stage.commit("orders", 0);
   stage.down(stage.leaderOf("__consumer_offsets", 0) ?? -1);
@@ -184,7 +184,7 @@ test("a group whose coordinator had the only copy of its offsets", async () => {
   expect(found.summary).toMatch(/^billing has no reachable coordinator: __consumer_offsets-0 has no leader/);
 });
 
-test("one of two disks has failed", async () => {
+test("a partition's problem is traced to the failure of one of its broker's two disks", async () => {
   const stage = await Stage.with(
     { orders: [[1, 2, 3]] },
     {},
@@ -211,7 +211,7 @@ test("one of two disks has failed", async () => {
   );
 });
 
-test("full disk", async () => {
+test("a partition that rejects writes is traced to its broker's full disk", async () => {
   const stage = await Stage.with(TOPICS);
   stage
     .machine(3)
@@ -236,7 +236,7 @@ test("slow disk: while its replica is in the ISR, the advice shows the requests 
   expect(traced.text).toMatch(/FSYNC +FOLLOWER.*\n.* produce +orders-0/);
 });
 
-test("slow disk: one that takes seconds, and one that hangs", async () => {
+test("a disk that takes seconds per operation and a disk that hangs are both reported as slow", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).disk.fault({ slowness: 1_000 });
   await stage.produce("orders", [1], 3);
@@ -289,17 +289,20 @@ test("a corrupt record is reported for its partition, and for a group only until
   expectCauses(await stage.group(), "healthy");
 });
 
-test.each(["killed", "frozen"])("no quorum, with two nodes %s", async (how) => {
-  const stage = await Stage.with(TOPICS);
-  await stage.commit("orders", 0);
-  for (const id of [2, 3]) how === "killed" ? stage.down(id) : stage.machine(id).freeze();
-  await stage.sim.sleep(12_000);
-  const found = await stage.partition("orders");
-  const other = how === "killed" ? "broker-down" : "broker-frozen";
-  expectCauses(found, "no-quorum", other, other);
-  expect(found.severity).toBe("error");
-  expect((await stage.group()).cause).toBe("no-quorum");
-});
+test.each(["killed", "frozen"])(
+  "a lost quorum is reported as the cause when two of three nodes are %s",
+  async (how) => {
+    const stage = await Stage.with(TOPICS);
+    await stage.commit("orders", 0);
+    for (const id of [2, 3]) how === "killed" ? stage.down(id) : stage.machine(id).freeze();
+    await stage.sim.sleep(12_000);
+    const found = await stage.partition("orders");
+    const other = how === "killed" ? "broker-down" : "broker-frozen";
+    expectCauses(found, "no-quorum", other, other);
+    expect(found.severity).toBe("error");
+    expect((await stage.group()).cause).toBe("no-quorum");
+  },
+);
 
 test("the error for an unknown name suggests existing names", async () => {
   const stage = await Stage.with(TOPICS);

@@ -14,7 +14,7 @@ import { expectCauses, GROUP, Stage } from "./stage.js";
 
 const TWO = { orders: [[1], [2]] };
 
-test("slow member: healthy while both keep up, then slow, then stuck, then silent", async () => {
+test("a group is healthy while its members keep up, then one is reported as slow, stuck, and silent", async () => {
   const stage = await Stage.with(TWO);
   const [, b] = await stage.members("orders", { a: 1_000, b: 1_000 });
   if (b === undefined) throw new Error("there are two members");
@@ -42,7 +42,7 @@ test("slow member: healthy while both keep up, then slow, then stuck, then silen
   expectCauses(await stage.group(), "silent-member");
 });
 
-test("producers that are faster than all members, and catching up when they pause", async () => {
+test("lag is blamed on producers that outpace all members, and reported as shrinking once they pause", async () => {
   const stage = await Stage.with(TWO);
   await stage.members("orders", { a: 10, b: 10 });
   await stage.produce("orders", [100, 100], 12);
@@ -108,7 +108,7 @@ test("a rebalance waits for the member that does not poll; its name cannot move 
   expect(found.timeline.at(-1)?.text).toMatch(/^rebalance: c \S+ joined \(still in progress/);
 });
 
-test("a group that keeps rebalancing because a member is repeatedly removed", async () => {
+test("frequent rebalances are traced to a member that repeatedly leaves on a poll timeout", async () => {
   const stage = await Stage.with(TWO);
   await stage.members("orders", { a: 10 });
   for (let round = 0; round < 5; round++) {
@@ -154,7 +154,7 @@ test("an open transaction is reported with its owner and age, and its marker is 
   expectCauses(await stage.group(), "healthy");
 });
 
-test("a transaction that no coordinator knows", async () => {
+test("an open transaction that no coordinator knows is reported, with a command that aborts it", async () => {
   const stage = await Stage.with(TWO, {}, { "transaction.partition.verification.enable": "false" });
   const { producerId: id, producerEpoch: epoch } = await stage.ask((at) =>
     at.ask(InitProducerIdRequest, InitProducerIdResponse, { transactionalId: null, transactionTimeoutMs: 60_000 }),
@@ -169,7 +169,7 @@ test("a transaction that no coordinator knows", async () => {
   expectCauses(await stage.partition("orders"), "healthy");
 });
 
-test("offsets of a topic that no member reads, and a member that never commits", async () => {
+test("committed offsets of a topic that no member reads, and a member that never commits, are reported", async () => {
   const stage = await Stage.with({ ...TWO, former: [[1]] });
   await Promise.all([stage.write("former", 10), stage.write("orders", 10)]);
   await stage.commit("former", 3);
@@ -183,7 +183,7 @@ test("offsets of a topic that no member reads, and a member that never commits",
   expectCauses(await stage.group(), "no-commits");
 });
 
-test("retention that overtook a group, and how many records it has lost", async () => {
+test("a group is reported with its number of lost records if retention has deleted records it had not read", async () => {
   const stage = await Stage.with(
     { orders: [[1, 2]] },
     { "retention.ms": "5000" },

@@ -48,7 +48,7 @@ test("a replica that is catching up is reported as behind, whatever the original
   expect(causeOf([{ ...LAGGED, diskMs: 31_000 }])).toBe("replica-behind");
 });
 
-test("brokers that are running, but have not elected a leader or started serving yet", () => {
+test("a partition whose brokers run but have no serving leader yet gets the cause no-leader", () => {
   expect(causeOf([], { leader: -1, offsets: null })).toBe("no-leader");
   expect(causeOf([], { isr: [1, 2], offsets: null })).toBe("no-leader");
 });

@@ -24,7 +24,7 @@ test("a group that reads one partition at a time is not catching up while the ot
   expect(found.summary).toMatch(/^billing lags by up to 1,1\d\d records/);
 });
 
-test("commands, console and metrics agree on an idle partition, and only new records make it a fault", async () => {
+test("an idle partition with no committed offset is lag in every tool, but a fault only once it grows", async () => {
   const stage = await readingOnePartition(20);
   await stage.sim.sleep(15_000);
   const note = "500 records in 1 partition with no committed offset";

@@ -157,27 +157,30 @@ test("a later partition with more loss than was confirmed is kept, and the earli
   expect(stage.files(1, /\/t-0\/.*\.damaged$/)).toEqual([]);
 });
 
-test.each([1, 3])("the disk of the only replica has failed, among %i brokers", async (nodes) => {
-  stage = await DamagedCluster.make(nodes, { "log.dirs": "/a,/b", "metadata.log.dir": "/data" });
-  const [only = 0] = await stage.create(1);
-  await stage.write("a");
-  const { disk } = stage.cluster.node(only).machine;
-  const volume = disk.volume(stage.files(only, /\/t-0\//)[0]?.slice(0, 2) ?? "");
-  volume.failed = true;
-  await stage.read().catch(() => undefined);
-  await stage.until("it has no leader", () => stage.partition().leader === null);
-  expect(await givenUp()).toMatch(new RegExp(`${only} +disk failed`));
-  await stage.inSync(1);
-  await stage.write("b");
-  expect(await stage.read()).toEqual(["1000000000:b"]);
+test.each([1, 3])(
+  "accepting the loss revives a partition whose only replica's disk has failed, with %i brokers",
+  async (nodes) => {
+    stage = await DamagedCluster.make(nodes, { "log.dirs": "/a,/b", "metadata.log.dir": "/data" });
+    const [only = 0] = await stage.create(1);
+    await stage.write("a");
+    const { disk } = stage.cluster.node(only).machine;
+    const volume = disk.volume(stage.files(only, /\/t-0\//)[0]?.slice(0, 2) ?? "");
+    volume.failed = true;
+    await stage.read().catch(() => undefined);
+    await stage.until("it has no leader", () => stage.partition().leader === null);
+    expect(await givenUp()).toMatch(new RegExp(`${only} +disk failed`));
+    await stage.inSync(1);
+    await stage.write("b");
+    expect(await stage.read()).toEqual(["1000000000:b"]);
 
-  await stage.stopNode(only, "clean");
-  volume.failed = false;
-  await stage.startNode(only);
-  await stage.inSync(1);
-  expect(await stage.read()).toEqual(["1000000000:b"]);
-  await stage.until("the old log is set aside", () => stage.files(only, /-stray\/0+\.log$/).length === 1);
-});
+    await stage.stopNode(only, "clean");
+    volume.failed = false;
+    await stage.startNode(only);
+    await stage.inSync(1);
+    expect(await stage.read()).toEqual(["1000000000:b"]);
+    await stage.until("the old log is set aside", () => stage.files(only, /-stray\/0+\.log$/).length === 1);
+  },
+);
 
 test("all partitions of a failed disk are given up by one command, on the only broker", async () => {
   stage = await DamagedCluster.make(1, { "log.dirs": "/a,/b", "metadata.log.dir": "/data" });

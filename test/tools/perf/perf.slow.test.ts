@@ -36,7 +36,7 @@ const stored = async (topic: string) =>
 const removed = (topic: string) => live.until("the topic is gone", () => live.image.topic(topic) === null);
 const healed = () => live.until("all nodes serve", () => [1, 2, 3].every((id) => live.isReady(id)));
 
-test("it runs all three tests, and leaves no topic", async () => {
+test("perf runs its produce, consume and end-to-end tests, and leaves no topic behind", async () => {
   const { tests, text, topic, exitCode } = await measure({ records: 200, duration: 500 });
   expect(tests.map(({ test: name }) => name)).toEqual(["produce", "consume", "end-to-end"]);
   expect(tests[0]).toMatchObject({ records: 200, bytes: 20_000, endedBy: "records", errors: {} });

@@ -86,7 +86,7 @@ describe("the plan", () => {
     ["an unknown disk", {}, null, 256 * MIB],
     ["a long test", { duration: 600_000 }, 900 * GIB, 90 * GIB],
     ["a limit of one's own", { maxBytes: 3 * GIB }, 500 * MIB, 3 * GIB],
-  ])("bounds all that is written on %s", (_, more, freeBytes, bytes) => {
+  ])("limits the total bytes that a benchmark writes, given %s", (_, more, freeBytes, bytes) => {
     expect(written(planOf({ ...USUAL, ...more }, freeBytes, true))).toBeCloseTo(bytes, 0);
   });
 

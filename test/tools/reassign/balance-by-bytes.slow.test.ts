@@ -119,7 +119,7 @@ test("other files displace replicas only from a disk that is too full", () => {
   expect([50, 70].map((gib) => balanced(held, disks(3), { foreign: [gib * GIB] }).copied / GIB)).toEqual([0, 10]);
 });
 
-test("a full disk receives replicas only in a stage after it has freed space", () => {
+test("a full disk receives replicas only after earlier moves have freed space on it", () => {
   const { stages, held } = balanced(
     partitions(30, (i) => (i < 10 ? [9, 0] : [0.0001, 1])),
     disks(2),

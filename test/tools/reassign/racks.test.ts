@@ -141,15 +141,18 @@ test.each([
   ["--abc", 3, null],
   ["aaa", 3, null],
   ["abc", 1, null],
-])("in racks %s, a quorum of the first %i nodes depends on %j", (racks, voters, expected) => {
-  const brokers = brokersIn(racks);
-  expect(
-    quorumRack(
-      brokers.map(({ id }) => ({ id, role: id < voters ? "voter" : "learner" })),
-      brokers,
-    ),
-  ).toEqual(expected);
-});
+])(
+  "with brokers in the racks %s and %i voters, the rack whose loss would break the quorum is %j",
+  (racks, voters, expected) => {
+    const brokers = brokersIn(racks);
+    expect(
+      quorumRack(
+        brokers.map(({ id }) => ({ id, role: id < voters ? "voter" : "learner" })),
+        brokers,
+      ),
+    ).toEqual(expected);
+  },
+);
 
 test.each([
   ["---", []],

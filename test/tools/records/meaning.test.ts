@@ -166,7 +166,7 @@ test.each<[string, Partial<Printed>]>([
   ["tombstone", { key: Buffer.from("k"), value: null, decoded: { key: PLAIN, value: PLAIN } }],
   ["several lines", { value: Buffer.from("a\nb"), decoded: undefined }],
   ["in its key", { key: Buffer.from("a:b") }],
-])("the output warns once: %s", (text, change) => {
+])("printing records gives the warning that contains '%s' only once, however many records cause it", (text, change) => {
   const found: string[] = [];
   const notes = new OutputWarnings({ isLevelNamed: false, decoded: ["value"], lines: { keySeparator: ":" } }, (one) =>
     found.push(one),

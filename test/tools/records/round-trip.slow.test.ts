@@ -99,7 +99,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
   },
 );
 
-test("a partition that the target lacks is chosen by the key, with a note; auto does so for all", async () => {
+test("a record whose partition the target lacks is placed by key, as are all with --partition auto", async () => {
   const input = lines(
     { partition: 1, key: "a", value: "" },
     { partition: 5, key: "a", value: "" },
@@ -213,20 +213,23 @@ test("a file with uncommitted records is counted to its end, and nothing is writ
   expect(await values(topic)).toEqual(["a", "a", "b", "b", "c"]);
 });
 
-test.each([2, 6])("keys from 3 partitions are split in %i compacted ones only with consent", async (count) => {
-  const keys = Array.from({ length: 50 }, (_, i) => `key${i}`);
-  const input = lines(
-    ...keys.map((key) => ({ topic: "s", key, value: "", partition: partitionOfKey(Buffer.from(key), 3) })),
-  );
-  const topic = await newTopic(count, "cleanup.policy=compact");
-  await expect(send(topic, input)).rejects.toThrow(/--partition auto.*\n {2}no line was written$/);
-  for (const partition of ["auto", "keep"] as const) await send(topic, input, { partition });
-  expect(await read(topic)).toHaveLength(100);
-  expect(await send(await newTopic(count), input)).toEqual([expect.stringContaining("--partition auto")]);
-  const same = await newTopic(3, "cleanup.policy=compact");
-  expect(await send(same, input)).toEqual([]);
-  await expect(send(same, input, { key: Buffer.from("new") })).rejects.toThrow("--partition auto");
-});
+test.each([2, 6])(
+  "loading 3 partitions into %i compacted ones needs consent, because keys would be misplaced",
+  async (count) => {
+    const keys = Array.from({ length: 50 }, (_, i) => `key${i}`);
+    const input = lines(
+      ...keys.map((key) => ({ topic: "s", key, value: "", partition: partitionOfKey(Buffer.from(key), 3) })),
+    );
+    const topic = await newTopic(count, "cleanup.policy=compact");
+    await expect(send(topic, input)).rejects.toThrow(/--partition auto.*\n {2}no line was written$/);
+    for (const partition of ["auto", "keep"] as const) await send(topic, input, { partition });
+    expect(await read(topic)).toHaveLength(100);
+    expect(await send(await newTopic(count), input)).toEqual([expect.stringContaining("--partition auto")]);
+    const same = await newTopic(3, "cleanup.policy=compact");
+    expect(await send(same, input)).toEqual([]);
+    await expect(send(same, input, { key: Buffer.from("new") })).rejects.toThrow("--partition auto");
+  },
+);
 
 test("several topics are merged into a compacted one only with consent", async () => {
   const input = lines(...["a", "b"].map((topic) => ({ topic, key: "k", value: topic })));

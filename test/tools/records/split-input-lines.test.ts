@@ -37,7 +37,7 @@ test.each([
   ["as UTF-16, the large end first", utf16(`\ufeff${TEXT}`, true)],
   ["as UTF-16 without a mark", utf16(crlf)],
   ["as UTF-16 without a mark, the large end first", utf16(crlf, true)],
-])("text saved %s", async (how, bytes) => {
+])("text that was saved %s is split into the same lines", async (how, bytes) => {
   for (const size of [1, 2, 3, 7, 1 << 16]) {
     const { lines, notes } = await read(bytes, size);
     expect(lines).toEqual(RIGHT);

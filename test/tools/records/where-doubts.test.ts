@@ -154,7 +154,7 @@ test("a command that follows a topic notes each finding once, and counts a recor
   expect(notes).toEqual([expect.stringMatching(/^so far, .* 1 record,/), expect.stringContaining("for 2 records")]);
 });
 
-test("a field is not reported as misspelt if another step of the search has found it", () => {
+test("a field is not reported as misspelled if another page of the same search contains it", () => {
   const [without, withField] = ["{}", '{"a":1}'].map((value) => reportOf("value.a > 0", [value]).report);
   const merged = mergedReport(mergedReport(without, withField), without);
   expect(merged && [...filterNotes(merged).values()]).toEqual([expect.stringContaining("for about 2 records")]);

@@ -81,7 +81,7 @@ test("text, tombstones and JSON with a byte order mark can be matched", () => {
   for (const value of [null, "text", "{}"]) expect(matches("value.a != 1", value)).toBe(false);
 });
 
-test("the hint names a field until a record has it", () => {
+test("a filter warns about an unknown field only until some record contains that field", () => {
   const filter = filterOf('value.staus == "FAILED" && value.total > 200');
   filter.matches(record(ORDER));
   expect(filterNotes(filter.report).get("value.staus")).toBe(
@@ -137,7 +137,7 @@ test.each([
   expect(filter.skipped).toMatch(/^t-2 at offset 5 is skipped.*more than/);
 });
 
-test("a slow filter first ends the console's step, and then fails the search", () => {
+test("a slow filter first makes the console return a partial page, and then fails the search", () => {
   let ms = 0;
   const query = { topic: "t", partition: "", from: "", key: "", text: "", uncommitted: false, where: "true" };
   const filter = stepFilter(query, null, { nowMs: () => (ms += 1_500), wallMs: () => 0 }).matches;

@@ -18,10 +18,13 @@ test.each([
   ["removes a volume", [CONTROLLER, BROKER], [CONTROLLER, pool("broker", "/a")], false],
   ["separates the controllers", [COMBINED], [CONTROLLER, BROKER], false],
   ["removes a pool", [COMBINED, BROKER], [COMBINED], false],
-])("closed connections count as an outage only if no data is abandoned: %s", async (_, current, settings, counts) => {
-  vi.stubEnv("KONTIKI_CURRENT_CONTROLLER_SETTINGS", current[0]);
-  vi.stubEnv("KONTIKI_CURRENT_BROKER_SETTINGS", current[1]);
-  const pods: ScaleOptions["pods"] = { brokers: [], removed: [] };
-  await runScale({ bootstrap: "127.0.0.1:1", before: true, settings }, { pods } as ScaleOptions);
-  expect(vi.mocked(scale).mock.lastCall?.[4].pods).toBe(counts ? pods : undefined);
-});
+])(
+  "a Helm upgrade that %s may treat closed connections as an outage only if it drops no disk",
+  async (_, current, settings, counts) => {
+    vi.stubEnv("KONTIKI_CURRENT_CONTROLLER_SETTINGS", current[0]);
+    vi.stubEnv("KONTIKI_CURRENT_BROKER_SETTINGS", current[1]);
+    const pods: ScaleOptions["pods"] = { brokers: [], removed: [] };
+    await runScale({ bootstrap: "127.0.0.1:1", before: true, settings }, { pods } as ScaleOptions);
+    expect(vi.mocked(scale).mock.lastCall?.[4].pods).toBe(counts ? pods : undefined);
+  },
+);

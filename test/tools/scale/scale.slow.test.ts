@@ -303,7 +303,7 @@ test("behind a service mesh, a cluster is down only if all connections are close
   });
 });
 
-test("the chart sets options in the environment that older builds do not have", async () => {
+test("scale reads options from environment variables, so that the Helm chart also works with older builds", async () => {
   vi.stubEnv("KONTIKI_REVISION", "a");
   vi.stubEnv("KONTIKI_CURRENT_REVISION", "b");
   vi.stubEnv("KONTIKI_VOTERS_AT", "n{id}:8080");

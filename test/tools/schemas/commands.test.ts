@@ -274,7 +274,7 @@ describe("schemas in a cluster's file", () => {
   });
 });
 
-test("a subject that is withheld from producers is still listed", async () => {
+test("a subject whose schema is not served because it lacks an encryption rule is still listed", async () => {
   const { registry, stage } = memoryRegistry();
   await registry.register("cards-value", avro('"string"'));
   const overrideRuleSet = { encodingRules: [{ name: "hide", type: "ENCRYPT_PAYLOAD" }] };

@@ -120,7 +120,7 @@ test("writing to the topic needs consent, because a record can delete or replace
   expect(await typed(`${command} --delete-schemas`, kafka)).toMatchObject({ code: 0 });
 });
 
-test("undoing a takeover does not list the count of deletions as a broker's setting", () => {
+test("undoing a takeover does not report the schema topic's deletion counter as a changed broker setting", () => {
   const { image } = new RandomRun();
   expect(differences(image, replay(image, [schemasDeletedRecord(image)], image.position + 1n)).kept).toEqual({});
 });

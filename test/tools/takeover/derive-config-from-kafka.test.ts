@@ -175,7 +175,7 @@ listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n`;
 
 describe("a KRaft node", () => {
   test.each([VOTER, "controller.quorum.bootstrap.servers=localhost:9093\n"])(
-    "needs no overlay with %j",
+    "needs no changes to its Kafka settings with %j",
     async (line) => {
       const { setup } = await takenOver(onKraft(1), KRAFT + line);
       expect(setup).toMatchObject({ origin: "kraft", overlay: {}, voters: [{ id: 1, port: 9093 }] });
@@ -216,7 +216,7 @@ describe("what is rejected before anything is written", () => {
     await expect(prepare(site(meta, settings).source, voters)).rejects.toThrow(message);
   });
 
-  test("the advice for an open controller works", async () => {
+  test("the setting suggested for an unauthenticated controller listener makes the takeover pass", async () => {
     const users = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="a";';
     const settings = `${ZOOKEEPER}${SASL}listener.name.in.plain.sasl.jaas.config=${users}
 kontiki.controller.accepts=PLAINTEXT`;
@@ -347,11 +347,14 @@ describe("a start after the takeover", () => {
     checkDirectories(node());
   });
 
-  test.each(["", "null", '{"version":2}'])("is rejected with the record %j", async (text) => {
-    const { at, node } = await takenOver(onKraft(1), KRAFT + VOTER);
-    write(`${at}/data/kontiki/takeover.json`, text);
-    expect(node).toThrow(/takeover\.json (is corrupt|was written by a later version)/);
-  });
+  test.each(["", "null", '{"version":2}'])(
+    "is rejected if takeover.json is corrupt or from a later version: %j",
+    async (text) => {
+      const { at, node } = await takenOver(onKraft(1), KRAFT + VOTER);
+      write(`${at}/data/kontiki/takeover.json`, text);
+      expect(node).toThrow(/takeover\.json (is corrupt|was written by a later version)/);
+    },
+  );
 });
 
 test("a voter at its broker's port is rejected, and the error names the option", async () => {
@@ -491,12 +494,16 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
     ["for another host", authority.issue({ names: ["other"] }), "", /does not match the host name/],
     ["not checked for names", authority.issue({ names: ["other"] }), "ssl.endpoint.identification.algorithm=", /^$/],
     ["not valid yet", authority.issue({ fromHours: 1 }), "", /not valid yet/],
-  ])("a certificate that is %s", async (_, identity, more, errors) => {
-    const { config } = await withTls(identity, more);
-    const check = (hasPeers: boolean) => checkCertificates(config, { hasPeers, checksNames: true, nowMs: Date.now() });
-    expect(errorsOf(await check(true))).toMatch(errors);
-    expect(await check(false)).toEqual({ refusals: [], notes: [expect.stringContaining("expires at")] });
-  });
+  ])(
+    "a certificate that is %s causes an error only if other nodes would reject it",
+    async (_, identity, more, errors) => {
+      const { config } = await withTls(identity, more);
+      const check = (hasPeers: boolean) =>
+        checkCertificates(config, { hasPeers, checksNames: true, nowMs: Date.now() });
+      expect(errorsOf(await check(true))).toMatch(errors);
+      expect(await check(false)).toEqual({ refusals: [], notes: [expect.stringContaining("expires at")] });
+    },
+  );
 
   test("a trusted CA without its root needs a decision if clients have certificates", async () => {
     const errors = async (trusted: string, more = "") => {
@@ -532,7 +539,7 @@ ssl.truststore.certificates=${inline(trusted)}\n${more}`;
       ),
     );
 
-  test("a voter with another subject must be a super user", async () => {
+  test("a voter whose certificate has a different subject must be listed in super.users", async () => {
     const { key, chain: cert } = authority.issue({ subject: "CN=two" });
     const port = await listening(
       createTlsServer({ key, cert }, (socket) => socket.on("error", () => undefined).resume()),

@@ -44,7 +44,7 @@ const refused = (sign: RegExp) => ({
 });
 const STOPPED = { refusals: [], notes: [] };
 
-describe("trap 8: a running Kafka is detected and rejected", () => {
+describe("a takeover detects a Kafka broker that is still running, and is rejected", () => {
   test.runIf(process.platform === "linux")("by its lock, until its process is killed", async () => {
     leaveLock();
     const koffi = require.resolve("koffi");

@@ -168,7 +168,7 @@ describe("finish", () => {
     }));
 });
 
-describe("all files are kept", () => {
+describe("finishing or undoing a takeover is rejected and removes no file", () => {
   const contentOf = (stage: TakeoverStage, path: string) =>
     Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString();
   const paths = (stage: TakeoverStage) => filesOf(stage).flatMap(({ path }) => (path.includes("/.lock") ? [] : path));
@@ -213,7 +213,7 @@ describe("all files are kept", () => {
     }));
 });
 
-describe("finish verifies", () => {
+describe("before it removes Kafka's files, finishing a takeover checks for lost records:", () => {
   const OURS = `${FIRST}/kontiki/orders-0`;
   const name = (base: number) => `${String(base).padStart(20, "0")}.log`;
   const batch = (baseOffset: number, leaderEpoch = 2) =>
@@ -287,7 +287,7 @@ describe("finish verifies", () => {
       expect(await outcome(stage)).toBe("unknown:payments");
     }));
 
-  test("a broker that was left out, and a partition that is assigned to others", () =>
+  test("none are lost on a broker excluded from the takeover, or in a partition assigned to other brokers", () =>
     onStage(THREE, async (stage) => {
       await stage.takeOver([1, 2], { without: [3] });
       stage.start(1, 2);

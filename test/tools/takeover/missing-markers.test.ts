@@ -53,12 +53,15 @@ describe("the plan for a partition with open records of epoch 4", () => {
     [`${COMMIT}, Ongoing 5 orders`, {}, true, 5],
     [`${COMMIT}, Ongoing 5 other, PrepareAbort 6 other, CompleteAbort 6`, {}, true, 5],
     [`${COMMIT}, Ongoing 5 orders, PrepareAbort 6 orders, CompleteAbort 6`, {}, true, 5],
-  ])("has a marker after %s %j", async (history, options, commit, producerEpoch) => {
-    expect(planOf(await surveys(history, options)).topics[0]?.partitions[0]).toMatchObject({
-      leaderEpoch: 7,
-      markers: [{ producerId: 7n, producerEpoch, commit, coordinatorEpoch: 2, leaderEpoch: 6 }],
-    });
-  });
+  ])(
+    "writes the missing transaction marker after the coordinator states %s %j",
+    async (history, options, commit, producerEpoch) => {
+      expect(planOf(await surveys(history, options)).topics[0]?.partitions[0]).toMatchObject({
+        leaderEpoch: 7,
+        markers: [{ producerId: 7n, producerEpoch, commit, coordinatorEpoch: 2, leaderEpoch: 6 }],
+      });
+    },
+  );
 
   test.each([
     [COMMIT, { firstEpoch: 3 }, 5],
@@ -77,10 +80,13 @@ describe("the plan for a partition with open records of epoch 4", () => {
   test.each([
     [COMMIT, ["other", "missing-markers"]],
     ["Ongoing 4 orders", ["other"]],
-  ])("with another error, reports after %s: %j", async (history, codes) => {
-    const refusals = [{ code: "other", message: "start Kafka again" }];
-    expect(codesOf((await surveys(history)).map((one) => ({ ...one, refusals })))).toEqual(codes);
-  });
+  ])(
+    "if another error also stops the takeover, the coordinator states %s give the errors %j",
+    async (history, codes) => {
+      const refusals = [{ code: "other", message: "start Kafka again" }];
+      expect(codesOf((await surveys(history)).map((one) => ({ ...one, refusals })))).toEqual(codes);
+    },
+  );
 
   const UNCHANGED = { replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 };
 
@@ -110,13 +116,16 @@ describe("the plan for a partition with open records of epoch 4", () => {
   });
 });
 
-test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])("the scan reports the latest of %i markers", (count) => {
-  const completed = new CompletedTransactions();
-  for (let id = 1n; id <= count; id++)
-    for (const text of ["PrepareCommit 1 orders", "CompleteCommit 1"])
-      completed.add({ transactionalId: String(id), transaction: state(text, true, id) });
-  expect([completed.markers.length, completed.markers.at(-1)?.producerId]).toEqual([MARKERS_MAX, BigInt(count)]);
-});
+test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])(
+  "of %i completed transactions, only a limited number of the latest are kept to derive markers",
+  (count) => {
+    const completed = new CompletedTransactions();
+    for (let id = 1n; id <= count; id++)
+      for (const text of ["PrepareCommit 1 orders", "CompleteCommit 1"])
+        completed.add({ transactionalId: String(id), transaction: state(text, true, id) });
+    expect([completed.markers.length, completed.markers.at(-1)?.producerId]).toEqual([MARKERS_MAX, BigInt(count)]);
+  },
+);
 
 const sent = (at: number, id: bigint, producerEpoch = 4) =>
   batchAt(at, { producer: { id, epoch: producerEpoch, sequence: 0 }, transactional: true });
@@ -127,7 +136,7 @@ test.each([
   ["inside a batch", 1.5],
   ["beyond the segment", 9],
   ["preallocated", 0],
-])("the scan finds the first epoch of open records if the index entry is %s", async (_, batches) => {
+])("scanning a log finds an open transaction's first epoch if the index entry is %s", async (_, batches) => {
   const index = Buffer.alloc(8);
   index.writeInt32BE(Math.floor(batches * batchAt(0).length), 4);
   const stage = new Stage({
@@ -145,7 +154,7 @@ test.each([
   ]);
 });
 
-describe("the build", () => {
+describe("building a log directory with the planned transaction markers", () => {
   /** Broker 1's log, in which the plan commits producer 1, aborts producer 2 and leaves producer 3 open. */
   async function built(inSync: number) {
     const stage = new Stage({ ...stoppedAt(6), [logName(0)]: Buffer.concat([sent(0, 1n), sent(2, 2n), sent(4, 3n)]) });

@@ -35,7 +35,7 @@ async function restored(seed: number, objects: Objects, given: Parameters<typeof
   return stage;
 }
 
-test("a rehearsal writes, expires and deletes a topic without changing anything under the source's prefix", async () => {
+test("a trial restore can write, expire and delete a topic without changing the source's bucket objects", async () => {
   const { objects, prefix } = await lostCluster();
   const stage = await newCluster(2, objects);
   const changesSource = ({ op, key }: { op: string; key: string }) =>
@@ -57,7 +57,7 @@ test("a rehearsal writes, expires and deletes a topic without changing anything 
   expect(stage.requests.filter(changesSource)).toEqual([]);
 });
 
-test("inherited objects are deleted only after a claim, which a running source prevents", async () => {
+test("a restored cluster deletes the source's objects only after tier claim, which a live source blocks", async () => {
   const { objects, prefix } = await lostCluster();
   const stage = await restored(2, objects);
   await stage.deleteRecords(4);
@@ -81,21 +81,24 @@ test("inherited objects are deleted only after a claim, which a running source p
 test.each([
   { writer: "a source with a longer delay", delays: 10, body: null },
   { writer: "0.5.0", delays: 1, body: "cluster-id" },
-])("the claim of $writer is respected for $delays of this cluster's delays", async ({ delays, body }) => {
-  const settings = { "kontiki.remote.log.delete.delay.ms": String(10 * DELAY_MS) };
-  const source = await TieredStage.make({}, [1], settings);
-  const objects = await uploaded(source, 9);
-  await source.end();
-  const asWritten = ([key, bytes]: Objects[0]) =>
-    [key, body !== null && key.includes("/claims/") ? Buffer.from(body) : bytes] as const;
-  const stage = await restored(2, objects.map(asWritten));
-  await stage.sim.sleep((delays - 0.7) * DELAY_MS);
-  await expect(claim(stage, true)).rejects.toThrow("may still be running");
-  expect(problems(stage)).toEqual([]);
-  await stage.sim.sleep(1.5 * DELAY_MS);
-  expect(problems(stage)).toEqual(["foreign-claim"]);
-  expect(await claim(stage)).toMatchObject({ data: { isClaimed: true } });
-});
+])(
+  "the bucket ownership claim of $writer blocks a new claim for $delays times the deletion delay",
+  async ({ delays, body }) => {
+    const settings = { "kontiki.remote.log.delete.delay.ms": String(10 * DELAY_MS) };
+    const source = await TieredStage.make({}, [1], settings);
+    const objects = await uploaded(source, 9);
+    await source.end();
+    const asWritten = ([key, bytes]: Objects[0]) =>
+      [key, body !== null && key.includes("/claims/") ? Buffer.from(body) : bytes] as const;
+    const stage = await restored(2, objects.map(asWritten));
+    await stage.sim.sleep((delays - 0.7) * DELAY_MS);
+    await expect(claim(stage, true)).rejects.toThrow("may still be running");
+    expect(problems(stage)).toEqual([]);
+    await stage.sim.sleep(1.5 * DELAY_MS);
+    expect(problems(stage)).toEqual(["foreign-claim"]);
+    expect(await claim(stage)).toMatchObject({ data: { isClaimed: true } });
+  },
+);
 
 test("records that the source uploaded after the restore are reported, and deleted only if they are discarded", async () => {
   const { objects, later } = await lostCluster();
@@ -112,7 +115,7 @@ test("records that the source uploaded after the restore are reported, and delet
   expect(await stage.read()).toEqual(range(0, 8));
 });
 
-test("a longer rehearsal history is never mistaken for the original, whatever its name or manifests", async () => {
+test("a trial restore's longer log in the bucket is never mistaken for the original topic's", async () => {
   const { objects, prefix } = await lostCluster();
   const rehearsal = await restored(2, objects);
   const all = await uploaded(rehearsal, 13);
@@ -141,7 +144,7 @@ test("a longer rehearsal history is never mistaken for the original, whatever it
   await expect(claim(stage)).rejects.toThrow(/another restore of t.*If that was a rehearsal/);
 });
 
-test("a restored topic is restored again, without a choice once it has claimed its source", async () => {
+test("a restored topic can be restored again without ambiguity once it owns its source's objects", async () => {
   const second = await restored(2, (await lostCluster()).objects);
   await uploaded(second, 9);
   await second.sim.sleep(2 * DELAY_MS);
@@ -234,7 +237,7 @@ test.each(["restart", "leader change"])("discarded uploads do not stop uploads a
   expect([problems(stage), await stage.read()]).toEqual([[], range(0, 9)]);
 });
 
-test("a claim names another cluster's records under its own prefix, even if that history is shorter", async () => {
+test("tier claim needs --discard for another cluster's records under its prefix, even if they are fewer", async () => {
   const stage = await cloneBefore(5, 4);
   const theirs = stage.keys(".manifest").at(-1) ?? "";
   const manifest = decodeDocument(theirs, stage.bucket.objects.get(theirs) as Uint8Array) as Manifest;

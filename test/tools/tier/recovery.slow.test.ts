@@ -22,7 +22,7 @@ async function afterLoss(writes: readonly number[], bytes = 1_000) {
   return { stage, histories };
 }
 
-test("a history with pages and more objects than one listing is verified and restored", async () => {
+test("a topic with a paged manifest, in a bucket of over 1,000 objects, is verified and restored", async () => {
   const { stage, histories } = await afterLoss([521], 3_000);
   upload(
     stage,
@@ -94,7 +94,7 @@ async function beforeRewrite(topic = {}): Promise<TieredStage> {
 }
 
 test.each(["false", "true"])(
-  "a leader adopts a rewrite that its metadata row lacks (unclean elections: %s)",
+  "a leader adopts re-uploaded segments that its stale metadata lacks (unclean elections: %s)",
   async (unclean) => {
     const stage = await beforeRewrite({ "unclean.leader.election.enable": unclean });
     await stage.restart();
@@ -105,7 +105,7 @@ test.each(["false", "true"])(
   },
 );
 
-test("an incomplete rewrite that the metadata row lacks is kept until an operator restores it", async () => {
+test("an incomplete re-upload that the stale metadata lacks is kept until an operator restores it", async () => {
   const stage = await beforeRewrite();
   const newest = stage.keys(".manifest").at(-1) ?? "";
   const { segments } = decodeDocument(newest, stage.bucket.objects.get(newest) as Uint8Array) as Manifest;

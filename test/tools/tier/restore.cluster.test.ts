@@ -126,7 +126,7 @@ async function withRecentSnapshot() {
   return sites;
 }
 
-test("a cluster from volume snapshots keeps later uploads, even if it knows the last claim", async () => {
+test("a cluster started from volume snapshots does not delete segments uploaded after the snapshots", async () => {
   const sites = await withRecentSnapshot();
   const site = await sites.start("snapshot");
   await sites.claimed(8);
@@ -237,7 +237,7 @@ test("a clone that deletes a topic deletes none of the original's records", asyn
   expect(await site.read()).toEqual([...names("a", 5), "b"]);
 });
 
-test("a rehearsal leaves a running source healthy, and cannot claim its objects", async () => {
+test("a trial restore leaves the running source cluster healthy, and cannot take over its bucket objects", async () => {
   const sites = await withHistory();
   const [site, rehearsal] = [await sites.start("a"), await sites.start("rehearsal")];
   expect(await rehearsal.run("tier claim --yes", 1)).toContain("nothing to claim: the bucket has orders");

@@ -61,7 +61,7 @@ test("different records at the backup's offsets are a conflict", async () => {
   expect(await restore("", 1)).toContain("conflicting records");
 }, 90_000);
 
-test("a record whose offset is occupied by a transaction marker fails every run", async () => {
+test("every restore attempt fails if a transaction marker occupies the offset of a backed-up record", async () => {
   const { site, restore } = await recovered(async (lost, backUp, sites) => {
     const transaction = await (await lost.producer({ transactionalId: "t" })).transaction();
     await send(transaction, names("a", 3));

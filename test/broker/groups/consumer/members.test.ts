@@ -352,7 +352,7 @@ describe("heartbeat validation", () => {
     expect(named((await described(sim)) ?? {})).toBe("UNSUPPORTED_VERSION");
   });
 
-  test("version 0 is given a member id", async () => {
+  test("a version 0 heartbeat without a member id gets a generated id", async () => {
     const { sim } = await started();
     expect(await new Member(sim, "").beat({ version: 0 })).toBe("NONE");
     expect((await described(sim))?.members?.[0]?.memberId).toMatch(/^[0-9a-f-]{36}$/);
@@ -408,7 +408,7 @@ describe("a group migrates online between the classic and consumer protocols", (
     expect(await old.fetch()).toBe(8);
   });
 
-  test("while a static member rejoins, which then joins once more", async () => {
+  test("a static member whose rejoin is pending during the migration gets REBALANCE_IN_PROGRESS", async () => {
     const { sim, one } = await started({ "group.initial.rebalance.delay.ms": 0 });
     await joinClassic(sim, new Consumer(sim, { instanceId: "i" }));
     sim.partition.auto = false;

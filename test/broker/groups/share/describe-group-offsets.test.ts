@@ -160,7 +160,7 @@ test("the offsets of a topic are deleted; after a failure the request can be rep
   expect(await offsets(sim)).toEqual(["u0 -1 lag -1", "u1 -1 lag -1"]);
 });
 
-test("a group stays until all its state is deleted, and its successor has other state epochs", async () => {
+test("a group is deleted only after all its state, and a recreated group gets higher state epochs", async () => {
   const sim = await used();
   const before = sim.persister.states.get(keyOf("t", 0))?.stateEpoch ?? Infinity;
   sim.persister.fails = ({ partition }) => partition === 2;

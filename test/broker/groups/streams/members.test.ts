@@ -141,7 +141,7 @@ describe("tasks", () => {
 });
 
 describe("topics", () => {
-  test("without its source topic a group has no tasks, and gives Kafka Streams its full time to wait", async () => {
+  test("a group has no tasks while its source topic is missing, and keeps the normal heartbeat interval", async () => {
     const { sim, a } = await started({ "group.streams.assignment.interval.ms": 1_000 });
     await a.beat();
     sim.deleteTopic("t");
@@ -189,7 +189,7 @@ describe("topics", () => {
     expect([await b.beat(), named(await sim.describe())]).toEqual(Array(2).fill("TOPIC_AUTHORIZATION_FAILED"));
   });
 
-  test("another topology is rejected, and an older one is stale", async () => {
+  test("a member with a newer, different topology is rejected; an older topology gets STALE_TOPOLOGY", async () => {
     const { a, b } = await started({}, { topology: { ...COUNTING, epoch: 2 } });
     const subtopologies = [{ subtopologyId: "0", sourceTopics: ["u"] }];
     await a.beat();
@@ -247,7 +247,7 @@ describe("the application", () => {
     expect(told()?.map(([port]) => port)).toEqual([1]);
   });
 
-  test("raises the feature level before anything is written", async () => {
+  test("triggers a feature level upgrade with its first heartbeat, before any group record is written", async () => {
     const { sim, a } = await started();
     sim.featureLevel = 3;
     expect([named(await sim.describe()), sim.admin]).toEqual(["GROUP_ID_NOT_FOUND", []]);

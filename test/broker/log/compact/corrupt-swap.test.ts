@@ -74,7 +74,7 @@ test.each<[string, (swap: Buffer) => Buffer]>([
 test.each<[string, (swap: Buffer) => Buffer]>([
   ["ends exactly with a later segment", withLastOffset(3)],
   ["lacks its last batch", (swap) => swap.subarray(0, swap.length / 2)],
-])("the recorded end offset exposes a swap file that %s after the old segment is gone", async (_, corrupt) => {
+])("recovery reports corruption if a swap file %s and the segment that it replaces is gone", async (_, corrupt) => {
   const { disk, life } = await written(7, 600);
   const later = Buffer.from(disk.file(path(2)));
   writeSmallFile(life.view, path(0, "log.swap"), corrupt(Buffer.from(disk.file(path(0)))));
@@ -88,7 +88,7 @@ test.each<[string, (swap: Buffer) => Buffer]>([
 });
 
 test.each([[[2]], [[2, 1]], [[2, 1, 0]]])(
-  "an intact swap before a gap completes without segments %j",
+  "recovery installs an intact swap file that ends before an offset gap, with segments %j removed",
   async (removed) => {
     const { disk, life } = await written(5, 1000);
     const swap = Buffer.from(disk.file(path(1)));

@@ -163,7 +163,7 @@ test("the logs of a disk that was not in log.dirs at the last start count as los
   await stage.expectAllRecords();
 });
 
-test("starts without one disk and then without the other discard no partition", async () => {
+test("no partition is lost if a broker starts with one disk failed, and then with the other disk failed", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 4, 1);
   await stage.write();

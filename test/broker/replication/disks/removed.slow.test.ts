@@ -178,7 +178,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await expectRecoveryWith(["/a", "/b", "/c"]);
   });
 
-  test("an old directory's own list does not make its outdated logs current", async () => {
+  test("outdated logs get no leader just because their old directory's list of log directories names it", async () => {
     await start(3, 2, SETTINGS);
     await restartWith(2, ["/data/x", "/data/y"]);
     await stage.inSync();
@@ -331,7 +331,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     }
   });
 
-  test("a disk that returns after its loss was accepted leads only if that is accepted too", async () => {
+  test("a disk that returns after its loss was accepted leads only after an operator accepts loss again", async () => {
     await start(1, 1, SETTINGS);
     await restartWith(1, ["/data/typo"]);
     await stage.until("they are offline", () => leaderless().length === 6);

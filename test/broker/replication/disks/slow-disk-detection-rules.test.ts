@@ -49,13 +49,13 @@ test.each([
   expect(new Disk().run(20, syncMs, peersMs)).toBe(state);
 });
 
-test("a window between the thresholds restarts neither count", () => {
+test("a sample between the slow and recovery thresholds resets neither slow detection nor recovery", () => {
   const disk = new Disk();
   expect([disk.run(4, 1_000), disk.run(1, 1_000, [2, 200]), disk.run(1, 1_000)]).toEqual(["normal", "normal", "slow"]);
   expect([disk.run(5, 2), disk.run(1, 150), disk.run(1, 2)]).toEqual(["slow", "slow", "normal"]);
 });
 
-test("one slow window does not restart a long observation", () => {
+test("one slow sample does not restart the long recovery period of a disk that was slow repeatedly", () => {
   const disk = new Disk();
   for (let i = 0; i < 2; i++) expect([disk.run(5, 2_000), disk.run(12, 2)]).toEqual(["slow", "normal"]);
   expect([disk.run(5, 2_000), disk.run(20, 2), disk.run(1, 2_000)]).toEqual(["slow", "slow", "slow"]);

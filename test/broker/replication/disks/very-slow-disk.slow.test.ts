@@ -140,7 +140,7 @@ test("a disk that is slow every few seconds leaves the ISR once", async () => {
   expect(stage.partitions()[0]?.isr).toHaveLength(3);
 });
 
-test("while a broker reports like version 0.5.0, only the windows detect a slow disk", async () => {
+test("if a broker reports fsync times like version 0.5.0, a slow disk is detected later, but still found", async () => {
   await start();
   const { peers } = stage.replicas(leader()).parts.coordination;
   const { own } = peers;

@@ -175,7 +175,7 @@ describe("a flipped bit that raises the leader epoch before a torn batch", () =>
     expect(await values()).toEqual(VALUES);
   });
 
-  test("does not make the other replica discard the batch of an elected replica's hole", async () => {
+  test("does not make a replica discard a batch that is corrupt on the newly elected leader", async () => {
     const [a, b] = await written();
     await restart(a);
     await write([a, b], "uncommitted");
@@ -188,7 +188,7 @@ describe("a flipped bit that raises the leader epoch before a torn batch", () =>
   });
 });
 
-test("an elected replica accepts a batch above the high watermark of a source in the ISR", async () => {
+test("a newly elected leader repairs a batch from an ISR member, even above that member's high watermark", async () => {
   const [a, b] = await written();
   await restart(a);
   await write([a, b], "newest");

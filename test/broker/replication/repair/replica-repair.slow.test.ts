@@ -105,13 +105,16 @@ describe("corruption that is found while running", () => {
     await expectIdentical(ids, bytes);
   });
 
-  test.each([[[2]], [[2, 4, 6]], [[0]], [[8]], [[0, 2, 4, 6, 8]]])("replaces the removed files %j", async (bases) => {
-    const { a, ids, bytes } = await written();
-    remove(a, ...bases);
-    await expectIdentical(ids, bytes);
-    await stage.write("next");
-    expect(await offsets()).toEqual([...ALL, 9]);
-  });
+  test.each([[[2]], [[2, 4, 6]], [[0]], [[8]], [[0, 2, 4, 6, 8]]])(
+    "is repaired from other replicas if the segment files at offsets %j are removed",
+    async (bases) => {
+      const { a, ids, bytes } = await written();
+      remove(a, ...bases);
+      await expectIdentical(ids, bytes);
+      await stage.write("next");
+      expect(await offsets()).toEqual([...ALL, 9]);
+    },
+  );
 
   test("stays marked for a batch that is corrupt on every replica, while adjacent batches are repaired", async () => {
     const { a, ids } = await written([], 1 << 20);

@@ -15,10 +15,13 @@ test.each([
   [59_999, WEEK_MS, 1],
   [60_000, WEEK_MS, 0],
   [0, 2_000, 2_000],
-])("%d ms after startup, with an interval of %d ms, a pass begins or resumes in %d ms", (uptimeMs, intervalMs, ms) => {
-  for (const progress of [{ running: null, last: null }, { ...completed(1e6), running }, completed(1, WEEK_MS)])
-    expect(delayMs(progress, { ...times, uptimeMs, intervalMs })).toBe(ms);
-});
+])(
+  "%d ms after startup, with an interval of %d ms, a scrub pass begins or resumes in %d ms",
+  (uptimeMs, intervalMs, ms) => {
+    for (const progress of [{ running: null, last: null }, { ...completed(1e6), running }, completed(1, WEEK_MS)])
+      expect(delayMs(progress, { ...times, uptimeMs, intervalMs })).toBe(ms);
+  },
+);
 
 test.each([
   [0, 60_000],
@@ -52,7 +55,7 @@ test.each([
   ["is empty at the end of the turn", 25, 25, null],
   ["is empty after a truncation below the cursor", 30, 40, null],
   ["is empty after retention has deleted the turn's records", 0, 2, null],
-])("the next range %s", (_, offset, end, range) => {
+])("the next offset range to scrub %s", (_, offset, end, range) => {
   expect(nextRange({ key: "", offset, end }, log)).toEqual(range);
 });
 

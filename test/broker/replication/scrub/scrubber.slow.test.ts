@@ -176,7 +176,7 @@ test("the scrub leaves no old segment open", async () => {
   expect(manager().directories.online[0]?.inspect().openFiles).toBeLessThan(3);
 });
 
-test("both settings apply without a restart, even during a long delay", async () => {
+test("changes to the scrub rate and interval apply without a restart, even during a long delay", async () => {
   const bytes = await withLongLog({ [RATE]: "0" });
   await sleep(60_000);
   expect(scrub()).toEqual({ isEnabled: false, fraction: null, last: null, scrubbedBytes: 0 });

@@ -363,7 +363,7 @@ describe("the registry's routes", () => {
     ["FORWARD_TRANSITIVE", ["a y x"]],
     ["FULL", ["y a"]],
     ["FULL_TRANSITIVE", []],
-  ])("%s takes %j", async (compatibility, listed) => {
+  ])("compatibility level %s accepts only the new schemas %j", async (compatibility, listed) => {
     const taken = new Set<string>(listed);
     for (const candidate of ["a", "y", "y a", "a y x", "x y z", "z"])
       await play([
@@ -512,7 +512,7 @@ describe("schemas from another registry", () => {
     await play([["POST /subjects/s/versions", '"int"', { id: 1 }]], stage);
   });
 
-  test("a schema with metadata and rules is found by Confluent's GUID and keeps its own", async () => {
+  test("an imported schema with metadata and rules is found by both Confluent's GUID and Kontiki's GUID", async () => {
     const stage = migrated({
       subject: "s",
       id: 1,
@@ -559,7 +559,7 @@ describe("schemas from another registry", () => {
     await play(steps, stage);
   });
 
-  test("a next version may keep invalid names and defaults, and add some only without validation", async () => {
+  test("a new version may keep existing invalid names and defaults, but adds some only with validation off", async () => {
     const row = (...more: object[]) => record("pg-prod.Value", { ...ID, default: null }, ...more);
     const steps: readonly Step[] = [
       ["POST /subjects/s/versions", row(NOTE), { version: 2 }],
@@ -717,7 +717,7 @@ describe("permissions", () => {
   });
 });
 
-test("a new version may keep a reference to another type that the latest version has", async () => {
+test("a new version may reference a schema of another format if the latest version already does", async () => {
   const json = (schema: string) => ({ ...refer(schema, "s"), schemaType: "JSON" });
   await play([
     ["POST /subjects/s/versions", "a", { id: 1 }],

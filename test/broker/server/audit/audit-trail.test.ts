@@ -17,7 +17,7 @@ test("every API is classified, and each API whose name implies a change has an a
   expect(exempt.filter((api) => changing.test(api))).toEqual(["DeleteShareGroupState"]);
 });
 
-test("Produce and Fetch are not wrapped", () => {
+test("Produce and Fetch handlers bypass auditing", () => {
   const handle = () => ({ body: null });
   for (const api of ["Produce", "Fetch"] as const) expect(audited(api, handle)).toBe(handle);
 });
@@ -68,7 +68,7 @@ test("a denied client's repeated requests are counted, and hide neither other cl
   expect(await record("loop", 1, denied)).toHaveLength(1);
 });
 
-test("clients beyond the limit share one budget", async () => {
+test("clients beyond the limit of tracked clients share one budget of audit log lines", async () => {
   const { record, endWindow } = open();
   for (let i = 0; i <= AUDIT_LIMITS.clients + AUDIT_LIMITS.clientLines; i++) await record(`u${i}`, 1, denied);
   expect(endWindow()).toMatchObject([{ count: 1 }]);
@@ -93,7 +93,7 @@ test("long values are truncated, and many partitions are split into several even
   expect(Array.from(changes, (one) => Object.keys(one.after ?? {}).length)).toEqual([100, 100, 1]);
 });
 
-test("partitions are converted lazily, even if they repeat", () => {
+test("an audit event converts only the partitions that it needs, even if a request repeats one", () => {
   let calls = 0;
   const partitions = Array.from({ length: 1_000 }, () => 0);
   const [first] = merged([{ partitions }], (_, partition) => ({ topic: "t", partition, code: 0, after: ++calls }));

@@ -5,7 +5,7 @@ import { Browser } from "../../../console/server/browser.js";
 import { ProcessCluster } from "../../../e2e/cluster.js";
 
 test.each(["raft", "zookeeper"] as const)(
-  "with %s, browsers that share connections keep their address",
+  "with %s, audit events have each console user's browser address, despite shared connections",
   async (mode) => {
     const settings = { "kontiki.console.listener": "127.0.0.1:0", "kontiki.console.url": "http://localhost" };
     const cluster = await ProcessCluster.start(1, settings, mode);

@@ -305,7 +305,7 @@ test("denied requests with long texts take no quadratic time", async () => {
   }
 });
 
-test("each remaining kind of denied change is logged once", async () => {
+test("denied changes such as CreateTopics, CreatePartitions and DeleteRecords are each logged once", async () => {
   const [name, groupId, partitions] = ["orders", "g", [{ partitionIndex: 0 }]];
   const expected: object[] = [];
   const deny = async <Api extends AnyApi>(operation: Api, resource: string, value: Input<Messages<Api>["request"]>) => {

@@ -33,7 +33,7 @@ function storm(ring: EventRing, first: number): void {
 const eventsOf = (ring: EventRing, query: Partial<EventQuery>) =>
   select(ring, 3, { ...ALL, ...query }).noted.map(({ event }) => event);
 
-test("an event storm uses one entry per block, and evicts neither its cause nor other event kinds", () => {
+test("a flood of partition events is stored compactly, and evicts neither its cause nor other event kinds", () => {
   const ring = new EventRing({ wallMs: () => 1 });
   ring.note({ kind: "broker-fenced", cause: "refused" }, 1);
   ring.notePartition({ topic: "t0", partition: 7 }, { kind: "damage-found", offset: 5, hasOtherCopy: true });

@@ -13,12 +13,15 @@ test.each<[string, AuthenticationResult, Partial<typeof FIRST>, boolean]>([
   ["with other credentials", GOOD, { token: "u" }, true],
   ["an expired token", { ...GOOD, untilMs: 10 }, { atMs: 10 }, true],
   ["after a failure", { ok: false, reason: "wrong" }, {}, true],
-])("an authentication is cached or repeated: %s", async (_, verdict, second, isChecked) => {
-  let [nowMs, checks] = [0, 0];
-  const logins = new AuthenticationCache({ nowMs: () => nowMs, wallMs: () => nowMs });
-  for (const { image, listener, token, atMs } of [FIRST, { ...FIRST, ...second }]) {
-    nowMs = atMs;
-    expect(await logins.authenticate(image, [listener, { token }], async () => (checks++, verdict))).toBe(verdict);
-  }
-  expect(checks).toBe(isChecked ? 2 : 1);
-});
+])(
+  "a second authentication uses the cached result only while that is valid: %s",
+  async (_, verdict, second, isChecked) => {
+    let [nowMs, checks] = [0, 0];
+    const logins = new AuthenticationCache({ nowMs: () => nowMs, wallMs: () => nowMs });
+    for (const { image, listener, token, atMs } of [FIRST, { ...FIRST, ...second }]) {
+      nowMs = atMs;
+      expect(await logins.authenticate(image, [listener, { token }], async () => (checks++, verdict))).toBe(verdict);
+    }
+    expect(checks).toBe(isChecked ? 2 : 1);
+  },
+);

@@ -22,9 +22,12 @@ test.each([
   ["a new cluster that has enabled it", NAMED, "true", { mark: "false" }, true],
   ["a JAAS configuration that has become missing or invalid", NOBODY, null, { mark: "false" }, false],
   ["no JAAS configuration", NONE, null, { mark: "false" }, true],
-] as const)("PLAIN for SCRAM users: %s", (_, plainUsers, given, image, taken) => {
-  expect(takesStored(plainUsers, given, cluster(image))).toBe(taken);
-});
+] as const)(
+  "whether SCRAM users can authenticate with PLAIN depends on the settings and cluster origin: %s",
+  (_, plainUsers, given, image, taken) => {
+    expect(takesStored(plainUsers, given, cluster(image))).toBe(taken);
+  },
+);
 
 test("an upgraded cluster warns about users who can authenticate in a way that Kafka does not allow", () => {
   const serving = { plainUsers: NAMED, administrator: null, mechanisms: ["PLAIN"] as const };

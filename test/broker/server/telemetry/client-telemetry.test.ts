@@ -229,7 +229,7 @@ describe("pushes", () => {
     expect([await broker.own("clients"), await broker.own("series")]).toEqual([0, 0]);
   });
 
-  test("whatever names, labels and bytes a client sends, Prometheus can read the page", async () => {
+  test("Prometheus can parse the metrics output, whatever names, labels and bytes a client sends", async () => {
     const draw = drawsFrom(714);
     const pieces = ["a", "a", ".", "_", "__", "-", "9", '"', "\\", "\n", "\r", "} 1\n# TYPE x", "é", "🛒", "\0", ""];
     const words = [...pieces, "client_id", "client.instance.id", "info", "total", "x".repeat(254)];

@@ -72,7 +72,7 @@ describe("dead letters", () => {
     });
   });
 
-  test("wait for a topic with the prefix that has opted in, and each obstacle is logged", async () => {
+  test("are held until their topic exists, starts with dlq. and has opted in, and each obstacle is logged", async () => {
     await begin({ ...COPY, [TOPIC]: "public" });
     await cluster.createTopic("public", [2], OPT_IN);
     await cluster.produce("mails", 0, ["a", "b"]);

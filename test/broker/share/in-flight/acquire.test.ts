@@ -120,7 +120,7 @@ test("a rejected acknowledgement says why", () => {
   ]);
 });
 
-test("a delayed record counts only for itself, also in its next delivery, but ranges stay within the limit", () => {
+test("a record with a retry delay uses one unit of the in-flight limit, and tracked ranges stay bounded", () => {
   const partition = new Partition(1, 10_000);
   const delay = { ms: 1 };
   const answer = (at: number, type: "accept" | "gap" | "release") => {
@@ -165,7 +165,7 @@ test.each([
   { due: [0, 50, 5_000], upTo: 51 },
   { due: [0, 90, 180, 270, 9_990], upTo: 91 },
   { due: [9_950], upTo: 10_019 },
-])("a read for the retries $due skips no more records than the in-flight limit", ({ due, upTo }) => {
+])("a read for retries at offsets $due skips no more records than the in-flight limit", ({ due, upTo }) => {
   const partition = new Partition(10, 10_000);
   workThrough(partition, (offset) => due.includes(offset));
   const state = endDelay(partition.state, DELAY);
@@ -181,18 +181,21 @@ test("retries at distant offsets take one fetch each, before new records", () =>
   expect([partition.fetch(), partition.fetch(), partition.fetch()]).toEqual(["0-0×2", "5000-5000×2", "10000-10009×1"]);
 });
 
-test.each([1, 2, 7, 300, 50_000])("if one record in %i waits, memory and the stored state stay bounded", (every) => {
-  const partition = new Partition(10, 50_000);
-  let written = toStored(partition.state);
-  let stored: readonly StateBatch[] = [];
-  let most = 0;
-  const store = () => {
-    const next = toStored(partition.state);
-    stored = mergeBatches(stored, changedBatches(written, next), next.startOffset);
-    written = next;
-    most = Math.max(most, stored.length, partition.state.ranges.length);
-  };
-  workThrough(partition, (offset) => offset % every === 0, store);
-  expect(partition.state.end).toBeGreaterThanOrEqual(Math.min(50_000, 45 * every));
-  expect(most).toBeLessThanOrEqual(LIMITS.partitionMaxRecordLocks + partition.size);
-});
+test.each([1, 2, 7, 300, 50_000])(
+  "if one record in %i has a retry delay, memory and the stored state stay bounded",
+  (every) => {
+    const partition = new Partition(10, 50_000);
+    let written = toStored(partition.state);
+    let stored: readonly StateBatch[] = [];
+    let most = 0;
+    const store = () => {
+      const next = toStored(partition.state);
+      stored = mergeBatches(stored, changedBatches(written, next), next.startOffset);
+      written = next;
+      most = Math.max(most, stored.length, partition.state.ranges.length);
+    };
+    workThrough(partition, (offset) => offset % every === 0, store);
+    expect(partition.state.end).toBeGreaterThanOrEqual(Math.min(50_000, 45 * every));
+    expect(most).toBeLessThanOrEqual(LIMITS.partitionMaxRecordLocks + partition.size);
+  },
+);

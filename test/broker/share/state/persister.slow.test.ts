@@ -42,7 +42,7 @@ async function begin(settings: Record<string, string> = {}, partitions = 1) {
 const stateLog = (id: number) => cluster.services(id).replicas.replica(cluster.topicId(SHARE_STATE_TOPIC), 0)?.log;
 
 describe("the persister", () => {
-  test("serves all five calls, from the coordinator's broker and from another", async () => {
+  test("serves every share state operation, from the coordinator's broker and from another", async () => {
     const { key: first, coordinator, remote } = await begin();
     for (const id of [coordinator, remote]) {
       const { persister } = cluster.services(id);
@@ -69,7 +69,7 @@ describe("the persister", () => {
     }
   });
 
-  test("calls of one turn, for many groups and twice for one partition, each get their own outcome in one round trip", async () => {
+  test("sends concurrent calls for many groups and partitions in one round trip, each with its own result", async () => {
     const { key, persister } = await begin({}, 4);
     const keys = Array.from({ length: 40 }, (_, i) => ({
       ...key,

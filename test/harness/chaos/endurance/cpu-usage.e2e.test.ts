@@ -12,7 +12,7 @@ test("CPU time is divided by the period's records, and node 1 is compared with t
   });
 });
 
-test("a period in which a node restarted has no comparison", () => {
+test("no relative CPU usage is computed for a period in which a node restarted", () => {
   const restarted = { ...AFTER, nodes: [...nodes(40, 30), { id: 3, pid: 200, ticks: 60 }] };
   expect(Object.fromEntries(cpuUsage(BEFORE, restarted))).toMatchObject({ "cpu node 1": 300, "relative cpu": NaN });
 });

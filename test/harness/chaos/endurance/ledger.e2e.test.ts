@@ -52,7 +52,7 @@ test.each<[string, string | null, string[]]>([
   expect([...new Set(rules)]).toEqual(rule === null ? [] : [rule]);
 });
 
-test("a scan that outlasts the tombstones is inconclusive, and does not count as a scan", () => {
+test("a read of a compacted topic that outlasts tombstone retention is counted as inconclusive", () => {
   const { rules, clock, ledger, take } = setup();
   take(...ACCOUNT, ...TOMBSTONE, "scan-begin", "entry a 1");
   clock.nowMs = TOMBSTONE_RETENTION_MS;
@@ -70,7 +70,7 @@ test("an order is consumed once a group has read both it and its invoice", () =>
   expect(ledger.unconsumed()).toBeNull();
 });
 
-test("each dump must contain all history records, and all other records that are still within retention", () => {
+test("a full read of the topics must return all records of the history topic, and all unexpired others", () => {
   const { rules, clock, ledger, take } = setup();
   take("acked history 0 0 0 0", "acked jobs 0 0 0 0");
   clock.nowMs = 2_000;

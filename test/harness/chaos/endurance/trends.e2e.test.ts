@@ -30,7 +30,7 @@ test.each([
   expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
 });
 
-test("the long-lived node's CPU time is rising if it gains a quarter on the other nodes", () => {
+test("CPU time counts as rising if the long-lived node's grows by a quarter relative to the other nodes", () => {
   expect(rising(run("relative cpu", (minute) => 100 + minute / 6))).toEqual([]);
   expect(rising(run("relative cpu", (minute) => 100 + minute / 4))).toEqual(["relative cpu"]);
 });

@@ -204,7 +204,7 @@ test.each([
   [-DAY_MS, -DAY_MS],
   [-DAY_MS - 1_000, 0],
   [NaN, 0],
-])("a difference of %d ms gives an offset of %d ms", (differenceMs, offsetMs) => {
+])("a server Date header that differs by %d ms gives a clock correction of %d ms", (differenceMs, offsetMs) => {
   const wallMs = Date.UTC(2026, 0);
   expect(correctedClockOffset(0, new Date(wallMs + differenceMs).toUTCString(), wallMs)).toBe(offsetMs);
 });

@@ -27,7 +27,7 @@ test.each<[Environment, string]>([
   [{ ...INSTANCE, AWS_ACCESS_KEY_ID: "" }, "instance http://169.254.169.254/"], // as in the chart's documentation
 ])("%j selects %s", (environment, expected) => expect(chosen(environment)).toBe(expected));
 
-test("keys, a web identity and --s3-profile take precedence over both services", () => {
+test("keys, a web identity and --s3-profile take precedence over container and instance credentials", () => {
   const both = { [RELATIVE]: "/a", ...INSTANCE };
   const identity = { AWS_WEB_IDENTITY_TOKEN_FILE: "token", AWS_ROLE_ARN: "r", AWS_ENDPOINT_URL_STS: "sts.test" };
   expect(chosen({ ...both, AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" })).toBe("keys");

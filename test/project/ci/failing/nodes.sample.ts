@@ -4,7 +4,7 @@ import { startCluster } from "../../../../src/node/in-process-cluster.js";
 import { startTestCluster } from "../../../../src/testing.js";
 import { ProcessCluster } from "../../../e2e/cluster.js";
 
-test("one node of each kind", async () => {
+test("a test that starts a node in each of three ways fails on purpose", async () => {
   for (const start of [startCluster, startTestCluster, () => ProcessCluster.start(1)]) await (await start()).close();
   throw new Error("failed on purpose");
 });

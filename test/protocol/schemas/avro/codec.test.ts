@@ -83,7 +83,7 @@ test.each([
   expect(warnings).toHaveLength(1);
 });
 
-test("a quoted number is ambiguous once the input has had a byte string", () => {
+test("a quoted number for a decimal is rejected as ambiguous after an earlier value was given as bytes", () => {
   const [codec, warnings] = [codecOf(PRICE), new Array<string>()];
   codec.encode('"\\u0001"', { warn: (text) => warnings.push(text) });
   expect(warnings.join()).toContain("read as the decimal 0.01");
@@ -100,7 +100,7 @@ test("bytes of Avro's JSON encoding that look like a number are not read as that
   expect(warnings).toEqual([expect.stringContaining("as a byte string it means 0.50")]);
 });
 
-test("raw values that were allowed for another field do not turn a quoted price into bytes", () => {
+test("allowing raw values does not silently encode a quoted decimal such as 9.99 as bytes", () => {
   const [codec, warnings] = [codecOf({ ...MONEY, precision: 12 }), new Array<string>()];
   const raw = (json: string) => codec.encode(json, { rawValues: true, warn: (text) => warnings.push(text) });
   expect(() => raw('"9.99"')).toThrow("means 9593306.17");

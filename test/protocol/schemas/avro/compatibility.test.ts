@@ -77,7 +77,7 @@ test("a message names the field, also inside unions", () => {
   ]);
 });
 
-test("shared types are compared once, and 100 differences are reported", () => {
+test("a type used in many places is compared once, and at most 100 differences are reported", () => {
   expect(found(doubling(60, "long"), doubling(60, "int"))).toEqual([]);
   expect(found(doubling(60, "int"), doubling(60, "long"))).toHaveLength(100);
 });

@@ -41,13 +41,13 @@ describe("the stored form", () => {
     ["a name in an object is a name", inN(E, { type: "E" }), inN(E, "E")],
   ])("%s", (_, schema, expected) => expect(print(textOf(schema))).toBe(textOf(expected)));
 
-  test("a reference is written by name, and a type from inside it in full", () => {
+  test("a referenced schema is written by name, and a type nested in that schema is written in full", () => {
     const other = record("n.Other", [field("e", E)]);
     expect(print(textOf(inN("n.Other", "E")), "stored", other)).toBe(textOf(inN("Other", E)));
     expect(print('["n.Other"]', "normalized", other)).toBe('["n.Other"]');
   });
 
-  test("a type from inside a reference stays equal to it when normalized", () => {
+  test("normalizing does not alter a type that is defined inside a referenced schema", () => {
     const inner = record("Inner", [field("a", "double", { default: 1 })]);
     const other = record("n.Other", [field("inner", inner)]);
     expect(print(textOf(inN("Inner")), "normalized", other)).toBe(textOf(inN(inner)));

@@ -94,7 +94,7 @@ describe("a reference resolves to its schema", () => {
   });
 });
 
-test("a record passes through on one line, with its digits", () => {
+test("a JSON record is encoded and decoded as one line, without rounding large numbers", () => {
   const codec = JSON_SCHEMA.codec(parse({}));
   const [spread, line] = ['{\n "n": 9007199254740993,\n "s": "ü\\n"\n}', '{"n":9007199254740993,"s":"ü\\n"}'];
   expect(codec.decode(Buffer.from(spread))).toBe(line);

@@ -68,7 +68,7 @@ test.each(RULES)("%s", (_, writer, reader, expected) => {
   expect(found(parse(reader), parse(writer))).toBe(expected);
 });
 
-test("a scalar may be replaced by those of its class, and by no other", () => {
+test("a scalar type may be replaced only by a wire-compatible scalar type", () => {
   const classes =
     "int32 int64 uint32 uint64 bool E,sint32 sint64,string bytes,fixed32 sfixed32,fixed64 sfixed64,float,double";
   const all = classes

@@ -43,7 +43,7 @@ describe("the stored form", () => {
     );
   });
 
-  test("keeps an entry that the syntax of a map would rename", () => {
+  test("keeps an explicit map entry message if the map syntax would change its name", () => {
     const entry = "message Pair { option map_entry = true; string key = 1; int32 value = 2; }";
     const text = proto3(`message M { repeated .M.Pair tags = 1; ${entry} }`);
     expect(oneLine(stored(text))).toBe(text);
@@ -88,7 +88,7 @@ describe("imports", () => {
   const user = proto3('import "a.proto"; message M { c.C c = 1; }');
   const inner = proto3("package c; message C {}");
 
-  test("31 are built in, and each is a valid schema", () => {
+  test("31 import paths are built in, and each is a valid schema", () => {
     expect(builtInPaths()).toHaveLength(31);
     for (const path of builtInPaths()) expect(() => parse(builtInImport(path) ?? ""), path).not.toThrow();
   });

@@ -96,16 +96,19 @@ describe("describing quotas", () => {
   });
 });
 
-test.each(facts.rates)("rates, throttle times and buckets at $limit a second", ({ limit, events }) => {
-  const rate = new Rate(WINDOW);
-  const bucket = new TokenBucket(WINDOW);
-  let nowMs = 1_000_000_000;
-  for (const [i, [stepMs, amount, perSecond, throttleMs, tokens]] of events.entries()) {
-    nowMs += stepMs;
-    rate.record(amount, nowMs);
-    bucket.take(amount, limit, nowMs);
-    expect(rate.perSecond(nowMs), `rate after event ${i}`).toBeCloseTo(perSecond, 6);
-    expect(rate.throttleMs(limit, nowMs), `throttle after event ${i}`).toBe(throttleMs);
-    expect(bucket.left(limit, nowMs), `tokens after event ${i}`).toBeCloseTo(tokens, 3);
-  }
-});
+test.each(facts.rates)(
+  "rates, throttle times and token buckets match Kafka's at a quota of $limit per second",
+  ({ limit, events }) => {
+    const rate = new Rate(WINDOW);
+    const bucket = new TokenBucket(WINDOW);
+    let nowMs = 1_000_000_000;
+    for (const [i, [stepMs, amount, perSecond, throttleMs, tokens]] of events.entries()) {
+      nowMs += stepMs;
+      rate.record(amount, nowMs);
+      bucket.take(amount, limit, nowMs);
+      expect(rate.perSecond(nowMs), `rate after event ${i}`).toBeCloseTo(perSecond, 6);
+      expect(rate.throttleMs(limit, nowMs), `throttle after event ${i}`).toBe(throttleMs);
+      expect(bucket.left(limit, nowMs), `tokens after event ${i}`).toBeCloseTo(tokens, 3);
+    }
+  },
+);

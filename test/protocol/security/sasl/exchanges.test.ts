@@ -94,7 +94,7 @@ describe("SCRAM", () => {
     return exchange.take(Buffer.from(`${final},p=${proof.toString("base64")}`));
   }
 
-  test("the exchange of RFC 7677", () => {
+  test("the server's messages match the example in RFC 7677", () => {
     const exchange = begin();
     expect(told(exchange.take(Buffer.from(FIRST)))).toBe(`challenge ${ANSWER}`);
     expect(told(exchange.take(Buffer.from(`${FINAL},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=`)))).toBe(

@@ -15,7 +15,7 @@ import { logOf, violationsOf, withLog } from "./tamper.js";
 
 const FORGED = buildBatch([{ key: null, value: Buffer.from("forged"), timestamp: 1 }]);
 
-test("dead letters are accepted, unless they vanish or appear in another topic", async () => {
+test("history verification accepts dead letters, unless they vanish or appear in another topic", async () => {
   const kafka = await cluster({
     topics: { orders: {}, "dlq.orders": { config: { "errors.deadletterqueue.group.enable": "true" } } },
   });
@@ -51,7 +51,7 @@ test("dead letters are accepted, unless they vanish or appear in another topic",
   );
 });
 
-test("copied records are accepted, with the gaps of transactions, unless they change", async () => {
+test("history verification accepts records copied from another cluster, with gaps, unless they change", async () => {
   const [source, target] = [await cluster({ nodes: 1 }), await cluster({ nodes: 1, topics: {} })];
   const { producer } = await producerOf(client(source), { transactionalId: "shop" });
   for (const end of ["commit", "abort", "commit"] as const) {

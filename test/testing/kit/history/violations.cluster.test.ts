@@ -186,7 +186,7 @@ const BROKEN: { readonly [rule: string]: () => Evidence } = {
   "metadata-back": () => described(([topic]) => topic?.partitions.forEach((one) => (one.leaderEpoch = -1))),
 };
 
-test("the unaltered evidence has no violation, and each applied rule has a case below", () => {
+test("an unaltered history has no violation, and this file tests a violation of every checked rule", () => {
   const { rules } = verifyHistory(good);
   expect(rules.toSorted()).toEqual(Object.keys(BROKEN).sort());
   expect([...rules, ...Object.keys(LEFT_OUT)].sort()).toEqual(RULES.map(({ name }) => name).sort());

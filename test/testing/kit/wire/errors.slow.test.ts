@@ -124,14 +124,17 @@ test.each([
   ["DescribeGroups", 5, { groups: ["a", "b"] }],
   ["DeleteGroups", 2, { groupsNames: ["a", "b"] }],
   ["ConsumerGroupDescribe", 0, { groupIds: ["a", "b"] }],
-] as const)("%s serves the other group", (api: ApiName, version, body) => {
-  const { wire, line } = rig();
-  wire.fail({ api, group: "b", error: "COORDINATOR_NOT_AVAILABLE" });
-  const sent = line.send(api, version, body);
-  expect(sent.atBroker()).toMatchObject({ [Object.keys(body).join()]: ["a"] });
-  sent.answer();
-  expect(JSON.stringify(sent.response())).toMatch(/"errorCode":15.*"b"|"b".*"errorCode":15/);
-});
+] as const)(
+  "a %s request for two groups fails only for the group that has an injected error",
+  (api: ApiName, version, body) => {
+    const { wire, line } = rig();
+    wire.fail({ api, group: "b", error: "COORDINATOR_NOT_AVAILABLE" });
+    const sent = line.send(api, version, body);
+    expect(sent.atBroker()).toMatchObject({ [Object.keys(body).join()]: ["a"] });
+    sent.answer();
+    expect(JSON.stringify(sent.response())).toMatch(/"errorCode":15.*"b"|"b".*"errorCode":15/);
+  },
+);
 
 test("a group is not a transactional id of the same name", () => {
   const { wire, line } = rig();

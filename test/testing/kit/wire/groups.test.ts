@@ -49,7 +49,7 @@ describe("isAlive", () => {
     [{ topic: "orders", drop: true }, true],
     [{ delay: 5 }, true],
     [{ rebalance: "endless" }, true],
-  ])("under %j: %s", (fault, expected) => {
+  ])("under the injected fault %j returns %s", (fault, expected) => {
     const { wire, isAlive } = member();
     const active = wire.fail(fault);
     expect([isAlive(), active.struck]).toEqual([expected, expected ? 0 : 1]);

@@ -47,7 +47,7 @@ test.each<[Fault, Fault, string]>([
   [{ clientId: "shop" }, { clientId: "shap" }, "none for clientId shap (only for shop)"],
   [{ topic: "orders" }, { topic: "ordres" }, "none for topic ordres (only for orders)"],
   [{ partition: 1 }, { partition: 2 }, "none for partition 2 (only for 0, 1)"],
-])("%j triggers; %j does not, and reports why", (right, wrong, hint) => {
+])("a fault with the filter %j triggers; one with %j does not, and reports why", (right, wrong, hint) => {
   const { wire, connect } = rig();
   const faults = [wrong, right].map((filter) => wire.fail({ api: "Produce", close: true, ...filter }));
   connect(2, "shop").send("Produce", 9, produce([0, 1]));

@@ -180,14 +180,17 @@ describe("close", () => {
   test.each([
     [{ close: true, handled: true }, 0],
     [{ close: "mid-response" }, 5],
-  ] as const)("%j waits for the broker, and sends %i of 10 bytes", (fault, bytes) => {
-    const { wire, line } = rig();
-    const active = wire.fail(fault);
-    const sent = line.send("Heartbeat", 0);
-    expect([line.isClosed, active.struck]).toEqual([false, 0]);
-    sent.answer();
-    expect([line.isClosed, active.struck, line.atClient.length]).toEqual([true, 1, bytes]);
-  });
+  ] as const)(
+    "the fault %j closes after the broker has responded, and delivers %i of 10 response bytes",
+    (fault, bytes) => {
+      const { wire, line } = rig();
+      const active = wire.fail(fault);
+      const sent = line.send("Heartbeat", 0);
+      expect([line.isClosed, active.struck]).toEqual([false, 0]);
+      sent.answer();
+      expect([line.isClosed, active.struck, line.atClient.length]).toEqual([true, 1, bytes]);
+    },
+  );
 
   test.each([3, 9])("an error closes the connection of a producer with acks=0, version %i", (version) => {
     const { wire, line } = rig();

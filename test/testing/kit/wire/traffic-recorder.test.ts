@@ -47,7 +47,7 @@ test("idle clients' traffic is discarded, and all other traffic is kept", () => 
 test.each([
   { bytes: 20, count: 9 },
   { bytes: 99, count: 2 },
-])("beyond %j the history is unavailable until recording restarts", (limits) => {
+])("beyond the size limits %j, recorded traffic is unavailable until recording restarts", (limits) => {
   const recording = new TrafficRecorder({ ...limits, sweepCount: 9 });
   const times = { sentMs: 0, endedMs: 0, isForwarded: true, isInjected: false };
   const add = () =>

@@ -20,7 +20,7 @@ test("an undisturbed group always has exactly one reader per partition", () => {
   });
 });
 
-test("times without a reader, and with two", () => {
+test("the time that a partition has no reader, and the time that it has two, are both measured", () => {
   const ownerships = [
     owned("a", 0, 0, 20), // no reader until 50
     owned("b", 0, 50),
@@ -41,7 +41,7 @@ test("a handover within one moment leaves no gap", () => {
   expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toMatchObject({ wholeAfterMs: 0, unreadMs: 0 });
 });
 
-test("a partition without a reader at the end", () => {
+test("a partition that never gets a new reader counts as unread until the measurement ends", () => {
   const ownerships = [owned("a", 0, 0, 20), owned("b", 1, 0)];
   expect(coverage(ownerships, PARTITIONS, { fromMs: 10, toMs: 100 })).toEqual({
     wholeAfterMs: null,

@@ -4,7 +4,7 @@ import { memoryNotNegative } from "../../../../src/testing/simulator/invariants/
 import type { Probes } from "../../../../src/testing/simulator/probes/probe-observer.js";
 import type { Run } from "../../../../src/testing/simulator/run-types.js";
 
-test("memory-not-negative: memory is released twice", () => {
+test("the memory-not-negative invariant reports memory that is released twice", () => {
   const memoryBudget = new MemoryBudget({ processBytes: 2 ** 30, heapBytes: 2 ** 29 });
   const run = { cluster: { nodes: [{ id: 1, current: { worlds: { broker: { memoryBudget } } } }] } } as unknown as Run;
   const violations: string[] = [];

@@ -465,7 +465,7 @@ describe("metadata", () => {
     [[], []],
     [["n1"], []],
     [["n1", "n3"], ["t-0"]],
-  ])("an unclean election is an excuse only if faults hit every eligible replica: %j", (wiped, excused) => {
+  ])("an unclean election is allowed only if faults hit every eligible replica; wiped nodes: %j", (wiped, excused) => {
     const stage = new Stage(minIsr);
     stage.metadata(...BROKERS, MADE, changed({ isr: [1, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
     for (const node of all) stage.append(node, [{ offset: 0 }]);
@@ -1323,7 +1323,7 @@ describe("retention", () => {
     expect(stage.violations).toEqual(one);
   });
 
-  test("a replaced limit applies while a broker may not know of the change", async () => {
+  test("an old retention limit may still delete records while a broker may not know of its change", async () => {
     const stage = retaining({ "retention.ms": "5000" });
     stage.metadata(
       ...BROKERS,

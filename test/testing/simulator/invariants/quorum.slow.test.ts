@@ -275,7 +275,7 @@ test("voter-change: two voters change at once, or before the previous change is 
   expect(foreign.violations).toEqual(one);
 });
 
-test("state-machine-safety: a batch in the feed or a snapshot's state differs from the log", () => {
+test("state-machine-safety: a metadata batch sent to a broker, or a snapshot, differs from the log", () => {
   const stage = new Stage(stateMachineSafety);
   stage.commit([VOTERS, data("a")]);
   const { controllers, metadata } = stage.probes;

@@ -76,7 +76,7 @@ describe("share-lock: a record locked by one member is delivered to another", ()
     ["after the other has opened a session", 1, (queue) => queue.asks("b", { endsSession: true })],
     ["after the holder has lost its connection", 0, (queue) => (queue.connections.a.isReceiving = false)],
     ["in the next leader epoch", 0, (queue) => queue.row.epoch++],
-  ])("%s", (_, violations, tell) => {
+  ])("%s: the invariant reports a violation only if the first member's lock is still valid", (_, violations, tell) => {
     const queue = new Queue(shareLock);
     queue.gets("a", 1);
     tell(queue);
@@ -84,7 +84,7 @@ describe("share-lock: a record locked by one member is delivered to another", ()
     expect(queue.violations).toHaveLength(violations);
   });
 
-  test("by another leader", () => {
+  test("by another leader, which is not a violation", () => {
     const queue = new Queue(shareLock);
     queue.gets("a", 1);
     queue.gets("b", 2, 2);

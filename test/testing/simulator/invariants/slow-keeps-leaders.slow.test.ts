@@ -52,6 +52,6 @@ test("a broker that asked to yield leadership may have recovered when the decisi
   expect(await violations({ written: true, committed: false })).toEqual([]);
 });
 
-test("a broker's later request to yield does not justify the decision", async () => {
+test("a leadership move is a violation if the slow broker asked for it only after it was decided", async () => {
   expect(await violations({ written: false, committed: true })).toEqual([expect.stringContaining("at 1600 ms")]);
 });

@@ -89,7 +89,7 @@ test.each([
     [change({ eligibleLeaderReplicas: [2] }), record(28, kraft.ClearElrRecord, { topicName: "b" })],
     { elr: [2] },
   ],
-])("a partition after %s", async (_, changes, partition) =>
+])("a partition's state is read correctly from the metadata log after %s", async (_, changes, partition) =>
   expect((await read(logOf(topic("a"), topic("b"), changes))).topics[0]?.partitions).toMatchObject([partition]),
 );
 
@@ -294,7 +294,7 @@ test("a long log is read in chunks, and a batch that is larger than a chunk is r
   expect(Math.max(...pieces)).toBeLessThan(1_600_000);
 });
 
-test("a first image with users gets one secret for the salts of unknown users, next to default quotas", async () => {
+test("imported SCRAM users add one secret for unknown users' fake salts, and default quotas are kept", async () => {
   const random = { bytes: (count: number) => Buffer.alloc(count, 1) };
   const defaults = { type: "user", name: "", values: { producer_byte_rate: "5" } } as const;
   expect(withSaltSecret([defaults], random)).toEqual([defaults]);

@@ -25,14 +25,17 @@ async function takenOver(files: Files, seed = 1) {
   return { stage, mark, appendAndCheck };
 }
 
-test.each([0, 1, 2, 4, 6, 7, 8, 10])("a truncation to offset %d, and an append", async (to) => {
-  const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
-  const { log } = await stage.open();
-  await stage.run(() => log.truncateTo(offset(to)));
-  expect(await appendAndCheck(log)).toEqual([0, 2, 4, 6, 8].filter((base) => base + 2 <= to));
-});
+test.each([0, 1, 2, 4, 6, 7, 8, 10])(
+  "truncating to offset %d and appending does not change Kafka's hard-linked files",
+  async (to) => {
+    const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
+    const { log } = await stage.open();
+    await stage.run(() => log.truncateTo(offset(to)));
+    expect(await appendAndCheck(log)).toEqual([0, 2, 4, 6, 8].filter((base) => base + 2 <= to));
+  },
+);
 
-test("a truncation to exactly the end of a linked segment, followed by an append to that segment", async () => {
+test("appending to a hard-linked segment after truncating to exactly its end does not change Kafka's files", async () => {
   const { stage, mark, appendAndCheck } = await takenOver(FILES);
   mark("t-0/compacted", "0");
   const { log } = await stage.open();
@@ -41,7 +44,7 @@ test("a truncation to exactly the end of a linked segment, followed by an append
   expect(await appendAndCheck(log)).toEqual([0, 2]);
 });
 
-test("a crash at any call of a truncation, and an append", async () => {
+test("a crash at any point of a truncation, followed by an append, does not change Kafka's files", async () => {
   for (let count = 1, hasEnded = false; !hasEnded; count++) {
     const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP, count);
     const { log } = await stage.open();
@@ -51,7 +54,7 @@ test("a crash at any call of a truncation, and an append", async () => {
   }
 });
 
-test("a truncation that waits for disk space", async () => {
+test("a truncation that has to wait for disk space does not change Kafka's files", async () => {
   const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
   const { log } = await stage.open();
   stage.machine.disk.fault({ full: true });
@@ -60,13 +63,13 @@ test("a truncation that waits for disk space", async () => {
   expect(await appendAndCheck(log)).toEqual([0, 2]);
 });
 
-test("a start at which the newest segment is a linked one", async () => {
+test("starting with a hard-linked newest segment and appending does not change Kafka's files", async () => {
   const { stage, appendAndCheck } = await takenOver(WITHOUT_GAP);
   await stage.run(() => stage.world.disk.unlink(`${OURS}/${logName(10)}`));
   expect(await appendAndCheck((await stage.open()).log)).toEqual([0, 2, 4, 6, 8]);
 });
 
-test("a start that truncates a linked segment", async () => {
+test("truncating a corrupt hard-linked segment at startup does not change Kafka's files", async () => {
   const { stage, mark, appendAndCheck } = await takenOver(WITHOUT_GAP);
   await stage.run(() => stage.world.disk.unlink(`${OURS}/${logName(10)}`));
   const file = stage.machine.disk.tree.findFile(`${OURS}/${logName(6)}`);
@@ -78,19 +81,25 @@ test("a start that truncates a linked segment", async () => {
   expect(await appendAndCheck(log)).toEqual([0, 2, 4, 6]);
 });
 
-test.each([0, 10])("a start that rewrites after a failed sync, with the recovery point at %d", async (point) => {
-  const { stage, mark, appendAndCheck } = await takenOver(WITHOUT_GAP);
-  for (const name of ["unsynced", "t-0/suspect"]) mark(name);
-  mark("recovery-point-offset-checkpoint", checkpoint(point));
-  expect(await appendAndCheck((await stage.open()).log)).toEqual([0, 2, 4, 6, 8]);
-});
+test.each([0, 10])(
+  "recovery after a failed sync, with the recovery point at %d, does not change Kafka's files",
+  async (point) => {
+    const { stage, mark, appendAndCheck } = await takenOver(WITHOUT_GAP);
+    for (const name of ["unsynced", "t-0/suspect"]) mark(name);
+    mark("recovery-point-offset-checkpoint", checkpoint(point));
+    expect(await appendAndCheck((await stage.open()).log)).toEqual([0, 2, 4, 6, 8]);
+  },
+);
 
-test.each(["fetched again", "given up"])("corruption that is %s", async (how) => {
-  const damaged = Buffer.concat([batches(0), flipped(batches(2), 70), batches(4)]);
-  const { stage, mark, appendAndCheck } = await takenOver({ ...FILES, [logName(0)]: damaged });
-  mark("t-0/suspect");
-  const { log } = await stage.open();
-  expect(log.recovery.damagedAt).toBe(2);
-  await stage.run(() => (how === "given up" ? log.repair.giveUp() : log.truncateTo(offset(2))));
-  expect(await appendAndCheck(log)).toEqual(how === "given up" ? [0, 2, 4, 6, 8] : [0]);
-});
+test.each(["fetched again", "given up"])(
+  "repairing a corrupt batch that is %s does not change Kafka's files",
+  async (how) => {
+    const damaged = Buffer.concat([batches(0), flipped(batches(2), 70), batches(4)]);
+    const { stage, mark, appendAndCheck } = await takenOver({ ...FILES, [logName(0)]: damaged });
+    mark("t-0/suspect");
+    const { log } = await stage.open();
+    expect(log.recovery.damagedAt).toBe(2);
+    await stage.run(() => (how === "given up" ? log.repair.giveUp() : log.truncateTo(offset(2))));
+    expect(await appendAndCheck(log)).toEqual(how === "given up" ? [0, 2, 4, 6, 8] : [0]);
+  },
+);

@@ -179,7 +179,7 @@ test.each([
   ["a batch that is being written", batches(2).subarray(0, -5), []],
   ["such a batch in a preallocated file", Buffer.concat([batches(2).subarray(0, -5), Buffer.alloc(500)]), []],
   ["a corrupt batch before an intact one", flipped(batches(2, 4), 80), ["damaged-log"]],
-])("the active segment of a running Kafka has %s", async (_, rest, codes) => {
+])("a running Kafka's active segment with %s is rejected only if it is really corrupt", async (_, rest, codes) => {
   const stage = new Stage({ [logName(0)]: Buffer.concat([batches(0), rest]) });
   const { inventory: survey, logs } = await stage.run(() =>
     scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),

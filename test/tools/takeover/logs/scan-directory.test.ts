@@ -216,7 +216,7 @@ describe("the records of coordinators", () => {
     expect((await surveyOf(topic, typed(type), typed(type, null))).refusals).toEqual([]);
   });
 
-  test("a preview's copy of the metadata is dropped with a note", async () => {
+  test("topic metadata stored by preview versions of share and streams groups is dropped with a note", async () => {
     expect(await surveyOf("__consumer_offsets", typed(9))).toMatchObject({ refusals: [], notes: [expect.any(String)] });
   });
 });

@@ -72,7 +72,7 @@ function eachPartition(model: Model, plan: TakeoverPlan, look: (p: PartitionImag
     look(model.image.topic("orders")!.existing(index), planned);
 }
 
-test("only a planned replica with its built disk leads, as soon as the first such replica registers", () => {
+test("the first leader is the first planned replica that registers with the disk prepared by the takeover", () => {
   for (let seed = 0; seed < 40; seed++) {
     const draws = SeededRandom.from(seed);
     const without = draws.below(2) === 0 ? ids(5) : [];
@@ -136,7 +136,7 @@ test("trap 3: no replica has one of Kafka's reserved directory ids, which would 
   expect(image.directories.ids.filter(isConditionId)).toEqual([]);
 });
 
-test("the first image has this build's level, Kafka's next producer id, and a secret for each broker", () => {
+test("the initial metadata has the default feature level, Kafka's next producer id, and broker secrets", () => {
   const { image } = founded(planOf(three(cluster())), ids(1, 2, 3));
   expect(image.featureLevel).toBe(DEFAULT_FEATURE_LEVEL);
   expect(decideProducerIds(image, BROKERS[0]!).reply.first).toBe(1000n);

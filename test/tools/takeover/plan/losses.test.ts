@@ -46,7 +46,7 @@ function lossesOf(surveys: readonly NodeInventory[]): readonly string[] {
   return names;
 }
 
-describe("the first cleanup", () => {
+describe("the first retention or compaction run after a takeover", () => {
   interface History {
     readonly ageMs?: number;
     readonly fileAgeMs?: number;
@@ -71,7 +71,7 @@ describe("the first cleanup", () => {
     ["a size limit that was just exceeded", { "log.retention.bytes": "3000" }, { fileAgeMs: 0 }, []],
     ["a compaction that Kafka did not apply", COMPACT, {}, ["compaction:orders"]],
     ["a compaction that Kafka applied", COMPACT, { cleanedTo: 25 }, []],
-  ])("with %s", (_, kafka, { ageMs = DAY_MS, fileAgeMs = ageMs, stoppedMs = 0, cleanedTo = 0, own = {} }, expected) => {
+  ])("counts as data loss only if it deletes records that Kafka would have kept: %s", (_, kafka, { ageMs = DAY_MS, fileAgeMs = ageMs, stoppedMs = 0, cleanedTo = 0, own = {} }, expected) => {
     const logs = [log("orders", { cleanedTo, segments: [0, 25, 50, 75].map((base) => segment(base, ageMs, fileAgeMs)) })];
     const of = cluster({ kept: [kept("topic", "orders", own)] });
     expect(lossesOf([survey(1, of, { kafka, logs, activeMs: NOW_MS - stoppedMs })])).toEqual(expected);
@@ -91,7 +91,7 @@ describe("a log that is not taken over", () => {
     ["a replica with a later leader epoch", log("orders", { lastEpoch: 6 }), ["unknown:orders"]],
     ["a former replica", log("orders"), []],
     ["a topic that is being deleted", log("doomed"), []],
-  ])("of %s", (_, leftover, expected) => {
+  ])("counts as data loss only if the metadata cannot explain it: %s", (_, leftover, expected) => {
     const of = cluster({ origin: "zookeeper", deleted: ["doomed"] });
     expect(lossesOf(three(of, { 2: { logs: [leftover] } }))).toEqual(expected);
   });

@@ -43,7 +43,7 @@ function inForce(surveys: readonly NodeInventory[], name: TopicSettingName): (st
   );
 }
 
-describe("trap 1: the brokers' settings are not on the volume", () => {
+describe("broker settings, which Kafka does not store in its log directories", () => {
   test.each<[TopicSettingName, Values, Values, string]>([
     ["retention.ms", { "log.retention.hours": "-1" }, {}, "-1"],
     [
@@ -65,7 +65,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     expect(planOf(one(kafka, node)).notes).toEqual([expect.stringContaining("Kafka's values are preserved")]);
   });
 
-  test("with one file for both, no more is stored than in a new cluster, so the file stays in effect", () => {
+  test("if Kafka and Kontiki share a settings file, no extra dynamic settings are stored to override it", () => {
     const plan = planOf(one({ "log.retention.hours": "-1", "min.insync.replicas": "2" }));
     expect(plan.kept).toEqual([
       kept("broker", "", { "min.insync.replicas": "2", "kontiki.plain.stored.users": "false" }),
@@ -135,7 +135,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     expect(codesOf(one({ ...open, "kontiki.controller.accepts": "PLAINTEXT" }))).toEqual([]);
   });
 
-  describe("and retention", () => {
+  describe("retention after a takeover", () => {
     function aged(ageMs: number, kafka: Values, node = kafka, entries: ConfigEntry[] = []) {
       const segments = [
         { base: 0, bytes: 2048, newestMs: NOW_MS - ageMs },

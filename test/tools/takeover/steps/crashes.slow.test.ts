@@ -16,11 +16,12 @@ const some = (count: number) => (IS_ALL ? Infinity : count);
 beforeAll(initCodecs);
 
 describe("after a crash the same command continues, and every record is served", { timeout: 3_600_000 }, () => {
-  test("one node", () => surviveEach(ONE, [1], some(5)));
-  test("the bootstrapping node of three", () => surviveEach(THREE, [1], some(2)));
-  test("another node of three", () => surviveEach(THREE, [3], some(1)));
+  test("if the only node crashes during the takeover", () => surviveEach(ONE, [1], some(5)));
+  test("if the bootstrapping node of three crashes during the takeover", () => surviveEach(THREE, [1], some(2)));
+  test("if a node of three that does not bootstrap the cluster crashes during the takeover", () =>
+    surviveEach(THREE, [3], some(1)));
 
-  test("several nodes, several times", async () => {
+  test("if several nodes crash several times during the takeover", async () => {
     for (const [index, shape] of [THREE, APART].entries()) {
       const counts = [...(await countCalls(shape, 1))];
       for (let seed = 1 + index; seed <= (IS_ALL ? 200 : 2); seed += 2) {
@@ -37,7 +38,7 @@ describe("after a crash the same command continues, and every record is served",
   });
 });
 
-describe("a takeover that f12a120e has begun", () => {
+describe("a takeover that an older build (commit f12a120e) has begun", () => {
   const all = readDisks(join(__dirname, "../../../fixtures/takeover/disks-f12a120e.json.br"));
   const steps = [...all.entries()].reverse().filter((_, i) => IS_ALL || i % 3 === 0);
 

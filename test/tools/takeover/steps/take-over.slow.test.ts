@@ -102,7 +102,7 @@ describe("a takeover", () => {
       await stage.expectServed();
     }));
 
-  test("sends no survey to an unrelated service at the bootstrapping node's address", () =>
+  test("sends no inventory of its logs to an unrelated service at the bootstrapping node's address", () =>
     onStage(THREE, async (stage) => {
       const heard: string[] = [];
       const listen = async (line: TakeoverConnection, greeting: Partial<Greeting>) => {

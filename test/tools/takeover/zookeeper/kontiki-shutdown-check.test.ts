@@ -12,7 +12,7 @@ test.each([
   [1, [CLEAN, "kontiki-journal-2"]],
   [1, [CLEAN, "sync-failed"]],
   [1, [CLEAN, "orders-0/unsynced"]],
-])("%i errors with %j", async (count, names) => {
+])("the clean-shutdown check reports %i errors for a log directory with the files %j", async (count, names) => {
   const sim = new LiveSimulation();
   const world = sim.world("broker");
   await world.disk.makeDirectory("data/orders-0");
