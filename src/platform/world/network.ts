@@ -51,7 +51,7 @@ export interface Network {
    * During a DNS outage, the last known address of a name is used. Another host may have it by then: the caller has to
    * verify the peer's identity.
    *
-   * @param options.anew resolve the name now, and do not fall back to its last known address
+   * @param options.forceNew resolve the name now, and do not fall back to its last known address
    * @throws NetworkFault "refused", "unresolved" (the name has no address, or no name server responded in time),
    *   "unreachable", "timed-out", "reset", "untrusted"
    */

@@ -36,7 +36,7 @@ export interface Dial {
   readonly from: Station;
   readonly owner: SimLifetime;
   readonly to: Remote;
-  /** The DNS cache of the connecting process. A cached name needs no lookup, unless `anew` is set. */
+  /** The DNS cache of the connecting process. A cached name needs no lookup, unless `forceNew` is set. */
   readonly names: DnsCache<string>;
   readonly forceNew?: boolean;
   /** The kernel accepts byte connections; an rpc stream opens once the serving process has accepted it. */

@@ -65,14 +65,14 @@ export class Simulation {
   afterEvent: ((thread: Thread | null) => void) | null = null;
   readonly #machines = new Map<string, Machine>();
   readonly #guarded: boolean;
-  readonly #minLevel: number;
+  readonly #minLogLevel: number;
   #running = false;
   #stray: { readonly error: unknown } | null = null;
 
   constructor(options: SimulationOptions) {
     this.seed = options.seed;
     this.#guarded = options.guarded ?? true;
-    this.#minLevel = LEVELS.indexOf(options.logLevel ?? "info");
+    this.#minLogLevel = LEVELS.indexOf(options.logLevel ?? "info");
     this.trace = new EventTrace({ text: options.text ?? false });
     this.scheduler = new Scheduler(this.trace);
     this.seeded = SeededRandom.from(options.seed);
@@ -115,7 +115,7 @@ export class Simulation {
     let machine = this.#machines.get(name);
     if (machine === undefined) {
       const write: LogSink = (level, fields, message) => {
-        if (LEVELS.indexOf(level) >= this.#minLevel) this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
+        if (LEVELS.indexOf(level) >= this.#minLogLevel) this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
       };
       const log = this.trace.withText ? write : null;
       machine = new Machine(name, this.#around, this.seeded.fork(`machine ${name}`), options, log);

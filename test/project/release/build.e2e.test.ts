@@ -15,6 +15,7 @@ const FILES = {
   "src/testing.ts": 'export { answer } from "./platform/base/assert.js";\n',
   "src/queue.ts": "export const wrong: string = 1;\n",
   "src/console/page/main.tsx": 'console.log("page");\n',
+  "src/console/page/failover/main.tsx": 'console.log("failover");\n',
   "src/console/page/icon.svg": "",
   "src/console/page/index.html": "",
 };
@@ -50,7 +51,7 @@ function project(tools: readonly string[]) {
 
 test("dist/ follows the sources, and keeps nothing of an earlier build", () => {
   const { at, write, read, build, built } = project(TOOLS);
-  const all = [...MODULES, ...PAGE, "zstd-wasm.js"].sort();
+  const all = [...MODULES, ...PAGE, "failover-page.html", "zstd-wasm.js"].sort();
   expect(build()).toMatchObject({ status: 0, stdout: "", stderr: "" });
   expect(built()).toEqual(all);
   expect(read("dist/platform/base/assert.d.ts")).toContain("answer: string[]");

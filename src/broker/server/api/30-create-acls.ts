@@ -11,7 +11,8 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { CLUSTER_DENIED, NO_AUTHORIZER } from "../shared-authorization-checks.js";
 import { alterRules } from "../alter-security.js";
 import { handler } from "../api-handler-wrapper.js";
-import { isSubnet, readRule } from "./acl-conversion.js";
+import { isSubnet } from "../../../protocol/security/acl/acl.js";
+import { readRule } from "./acl-conversion.js";
 
 /** Such an ACL would match no client, so a Deny would have no effect. Kafka returns this error below 4.4-IV1. */
 const NO_SUBNETS = {

@@ -15,8 +15,6 @@ const ANY = 1;
 const PATTERN_CODES = { match: 2, literal: 3, prefixed: 4 } as const;
 const PERMISSION_CODES = { deny: 2, allow: 3 } as const;
 
-export { isSubnet } from "../../../protocol/security/acl/acl.js";
-
 type Creation = CreateAclsRequest["creations"][number];
 
 function wrong(message: string): Outcome {

@@ -1,5 +1,6 @@
 /** Converts the replayed KRaft metadata to the takeover's types, and finds features that cannot be migrated. */
-import { isSubnet, readRule } from "../../../broker/server/api/acl-conversion.js";
+import { readRule } from "../../../broker/server/api/acl-conversion.js";
+import { isSubnet } from "../../../protocol/security/acl/acl.js";
 import type { ConfigType } from "../../../controller/metadata/image-interfaces.js";
 import { counted } from "../../../platform/base/plurals.js";
 import { nodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
