@@ -119,7 +119,7 @@ const TABLE = [
   { name: "group.streams.acceptable.recovery.lag", type: "long", default: "10000", update: "read-only", use: "none", min: 0 },
   { name: "group.streams.assignment.interval.ms", type: "int", default: "1000", update: "cluster-wide", use: "applied", min: 0 },
   { name: "group.streams.assignor.offload.enable", type: "boolean", default: "true", update: "cluster-wide", use: "none" },
-  { name: "group.streams.assignors", type: "list", default: "sticky", update: "read-only", use: "none" },
+  { name: "group.streams.assignors", type: "list", default: "sticky", update: "read-only", use: "none", notEmpty: true },
   { name: "group.streams.heartbeat.interval.ms", type: "int", default: "5000", update: "read-only", use: "applied", min: 1 },
   { name: "group.streams.initial.rebalance.delay.ms", type: "int", default: "3000", update: "read-only", use: "applied", min: 0 },
   { name: "group.streams.max.assignment.interval.ms", type: "int", default: "15000", update: "read-only", use: "applied", min: 0 },
