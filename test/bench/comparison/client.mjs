@@ -15,7 +15,7 @@ export function compileClients() {
   const sources = readdirSync(CLIENTS).filter((name) => name.endsWith(".java"));
   const args = ["-J-XX:TieredStopAtLevel=1", "-nowarn", "-proc:none", "-d", classes, "-cp", jars, ...sources];
   if (spawnSync("javac", args, { cwd: CLIENTS, stdio: "inherit" }).status !== 0)
-    throw new Error("cannot compile the clients: they need JDK 17 or later, and the jars of Kafka 4.3");
+    throw new Error("cannot compile the clients: they need JDK 17 or later, and the jars of Kafka 4.4");
   const javaVersion = spawnSync("java", ["--version"], { encoding: "utf8" }).stdout.split(/\s/)[1];
   return { classPath: `${classes}:${jars}`, javaVersion };
 }

@@ -4,7 +4,7 @@ import java.io.*;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
 import java.util.regex.Pattern;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 
 public class JavaTools {
   static final String BOOTSTRAP = System.getenv("KONTIKI_BOOTSTRAP");
@@ -82,7 +82,7 @@ public class JavaTools {
     check("kafka-topics.sh", "--describe --under-replicated-partitions", topics, "", "\\A\\s*\\z");
     check("kafka-topics.sh", "--create --topic tools-gone", topics, "", "^Created topic tools-gone\\.");
     check("kafka-topics.sh", "--delete --topic tools-gone", topics, "");
-    Main configs = kafka.admin.ConfigCommand::main;
+    Main configs = org.apache.kafka.tools.ConfigCommand::main;
     check("kafka-configs.sh", "--alter --entity-type topics --entity-name tools --add-config retention.ms=2000000", configs, "", "Completed updating config for topic tools");
     check("kafka-configs.sh", "--describe --entity-type topics --entity-name tools", configs, "", "retention.ms=2000000");
     check("kafka-configs.sh", "--describe --entity-type brokers --entity-name 1 --all", configs, "", "log.dirs=");
@@ -121,7 +121,7 @@ public class JavaTools {
   }
 
   static void compaction() {
-    Main configs = kafka.admin.ConfigCommand::main;
+    Main configs = org.apache.kafka.tools.ConfigCommand::main;
     check("kafka-configs.sh", "--alter --entity-type topics --entity-name tools --add-config cleanup.policy=[compact,delete],min.compaction.lag.ms=1000,max.compaction.lag.ms=60000,delete.retention.ms=5000,min.cleanable.dirty.ratio=0.2", configs, "", "Completed updating config for topic tools");
     check("kafka-configs.sh", "--describe --entity-type topics --entity-name tools", configs, "", "cleanup.policy=compact,delete", "min.compaction.lag.ms=1000", "max.compaction.lag.ms=60000", "delete.retention.ms=5000", "min.cleanable.dirty.ratio=0.2");
     check("kafka-configs.sh", "--alter --entity-type topics --entity-name tools --delete-config cleanup.policy,min.compaction.lag.ms,max.compaction.lag.ms,delete.retention.ms,min.cleanable.dirty.ratio", configs, "", "Completed updating config for topic tools");
@@ -130,7 +130,7 @@ public class JavaTools {
 
   /** One that stays open is found, described, and ended by hand in its partition. */
   static void quotas() {
-    Main configs = kafka.admin.ConfigCommand::main;
+    Main configs = org.apache.kafka.tools.ConfigCommand::main;
     check("kafka-configs.sh", "--alter --entity-type users --entity-name alice --add-config producer_byte_rate=1024", configs, "", "Completed updating config for user alice");
     check("kafka-configs.sh", "--alter --entity-type users --entity-default --entity-type clients --entity-name tools --add-config consumer_byte_rate=2048,request_percentage=50", configs, "", "Completed updating default config for users");
     check("kafka-configs.sh", "--alter --entity-type clients --entity-default --add-config controller_mutation_rate=3000.5", configs, "", "Completed updating default config for clients");
@@ -176,7 +176,7 @@ public class JavaTools {
     } catch (IOException error) {
       throw new UncheckedIOException(error);
     }
-    Main configs = kafka.admin.ConfigCommand::main;
+    Main configs = org.apache.kafka.tools.ConfigCommand::main;
     String rates = "leader\\.replication\\.throttled\\.rate=50000000(?s).*follower\\.replication\\.throttled\\.rate=50000000|follower\\.replication\\.throttled\\.rate=50000000(?s).*leader\\.replication\\.throttled\\.rate=50000000";
     check("kafka-reassign-partitions.sh", plan + " --execute --throttle 50000000", reassign, "", "The inter-broker throttle limit was set to 50000000 B/s", "Successfully started partition reassignments for tools-moved-0,tools-moved-1");
     check("kafka-configs.sh", "--describe --entity-type brokers --entity-name 1", configs, "", rates);
@@ -218,7 +218,7 @@ public class JavaTools {
 
   /** What is told of a cluster as a whole, and refused while there is no authorizer. */
   static void administration() {
-    check("kafka-features.sh", "describe", org.apache.kafka.tools.FeatureCommand::main, "", "^Feature: metadata.version\\s.*FinalizedVersionLevel: 4\\.3-IV0\\s+Epoch: \\d+", "^Feature: kraft.version\\s.*FinalizedVersionLevel: " + (OURS ? 1 : 0) + "\\s", "^Feature: transaction.version\\s.*FinalizedVersionLevel: 2\\s", "^Feature: group.version\\s.*FinalizedVersionLevel: 1\\s");
+    check("kafka-features.sh", "describe", org.apache.kafka.tools.FeatureCommand::main, "", "^Feature: metadata.version\\s.*FinalizedVersionLevel: " + (OURS ? "4\\.3-IV0" : "4\\.4-IV2") + "\\s+Epoch: \\d+", "^Feature: kraft.version\\s.*FinalizedVersionLevel: " + (OURS ? 1 : 0) + "\\s", "^Feature: transaction.version\\s.*FinalizedVersionLevel: 2\\s", "^Feature: group.version\\s.*FinalizedVersionLevel: 1\\s");
     check("kafka-acls.sh", "--list", org.apache.kafka.tools.AclCommand::main, "", 1, "SecurityDisabledException: No Authorizer is configured on the broker");
     check("kafka-client-metrics.sh", "--list", org.apache.kafka.tools.ClientMetricsCommand::main, "", "\\A\\s*\\z");
     check("kafka-cluster.sh", "cluster-id", CLUSTER, "", "^Cluster ID: \\S{22}$");

@@ -34,6 +34,6 @@ trap 'kill "$node"; wait' EXIT
 for _ in $(seq 600); do grep -qs node-ready "$log" && break; sleep 0.1; done
 
 # kafka-go's README says to skip nettest on Kafka 2.3.1 and later.
-KAFKA_VERSION=4.3.1 KAFKA_SKIP_NETTEST=1 "$work/suite" -test.v -test.timeout 2m -test.parallel 4 -test.run '^Test(Conn|ReadPartitionsNoTopic|UnsupportedSASLMechanism)$' |
+KAFKA_VERSION=4.4.0 KAFKA_SKIP_NETTEST=1 "$work/suite" -test.v -test.timeout 2m -test.parallel 4 -test.run '^Test(Conn|ReadPartitionsNoTopic|UnsupportedSASLMechanism)$' |
   tee /dev/stderr | sed -uE "s/^ *--- PASS:/ok: kafka-go's own/; s/^ *--- FAIL:/FAILED: kafka-go's own/"
 exit "${PIPESTATUS[0]}"

@@ -6,7 +6,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <kafka>4.3.1</kafka>
+    <kafka>4.4.0</kafka>
   </properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${kafka}</version></dependency>
@@ -24,7 +24,8 @@
       <id>connect</id>
       <dependencies>
         <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId><version>${kafka}</version></dependency>
-        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-file</artifactId><version>${kafka}</version></dependency>
+        <!-- Maven could not find 4.4.0 of this artifact. When it can, also delete connect/AppInfoParser.java. -->
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-file</artifactId><version>4.3.1</version></dependency>
       </dependencies>
     </profile>
     <profile>

@@ -3,7 +3,7 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/harness/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 tiered-minio schemas-kafkajs kafka-go takeover
+#   test/harness/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.3.1 groups tools share dump daily copy-librdkafka control testcontainers image s3 tiered-minio schemas-kafkajs kafka-go takeover
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
 #                                       takeover-ROW takeover-all: `kontiki takeover` from the versions of takeover/rows.mjs; takeover alone is one of each mode
@@ -13,7 +13,7 @@
 #                                       perf: `kontiki perf` and `kontiki bundle`
 #                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, with all checks of the store
 #                                       tiered-seaweedfs: tiered storage, as tiered-minio
-#                                       share-4.4.0 share-franz-go share-franz-suite share-compare: share groups, see share.sh
+#                                       share-4.3.1 share-franz-go share-franz-suite share-compare: share groups, see share.sh
 #                                       streams-group streams-compared: Kafka Streams in a streams group; its requests to Apache Kafka and to ours
 #                                       schemas: four clients of the schema registry; schemas-CLIENT: kafkajs confluent-js python or franz-go alone
 #                                       telemetry: metrics that Java and librdkafka push
@@ -29,7 +29,7 @@ cd "$(dirname "$0")/../../.."
 here=test/harness/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 tiered-minio schemas-kafkajs kafka-go takeover)
+  clients=(kcat librdkafka confluent-js platformatic java java-4.3.1 groups tools share dump daily copy-librdkafka control testcontainers image s3 tiered-minio schemas-kafkajs kafka-go takeover)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 export KONTIKI_PROFILE=none # see test/no-profile.mjs

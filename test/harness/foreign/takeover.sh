@@ -32,6 +32,6 @@ export KONTIKI_TAKEOVER_CLIENTS="$classes:$jars"
 run_rows() { node takeover/row.mjs "$@" || echo "FAILED: takeover $*: it ended with code $?"; }
 
 [ "${1:-}" = all ] && set -- $(rows 'Object.keys(ROWS).join(" ")')
-[ $# -eq 0 ] && fetch_row 3.9-zk-stopped && run_rows 4.3-kraft-killed 3.9-zk-stopped
+[ $# -eq 0 ] && fetch_row 3.9-zk-stopped && run_rows 4.4-single-killed 3.9-zk-stopped
 for row in "$@"; do fetch_row "$row" && run_rows "$row"; done
 exit 0

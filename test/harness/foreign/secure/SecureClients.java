@@ -11,7 +11,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.serialization.*;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 
 public class SecureClients {
   static final String FOLDER = System.getenv("SECURE_FOLDER") + "/";
@@ -157,7 +157,7 @@ public class SecureClients {
   }
 
   static void tools() {
-    Main configs = kafka.admin.ConfigCommand::main, acls = org.apache.kafka.tools.AclCommand::main, topics = org.apache.kafka.tools.TopicCommand::main;
+    Main configs = org.apache.kafka.tools.ConfigCommand::main, acls = org.apache.kafka.tools.AclCommand::main, topics = org.apache.kafka.tools.TopicCommand::main;
     tool("kafka-configs.sh", "--alter --add-config SCRAM-SHA-256=[iterations=8192,password=bobs],SCRAM-SHA-512=[password=bobs] --entity-type users --entity-name bob", configs, "Completed updating config for user bob");
     tool("kafka-configs.sh", "--describe --entity-type users --entity-name bob", configs, "SCRAM-SHA-256=iterations=8192", "SCRAM-SHA-512=iterations=4096");
     Map<String, Object> bob = with(sasl("SCRAM-SHA-512", "scram.ScramLoginModule required username=\"bob\" password=\"bobs\""));

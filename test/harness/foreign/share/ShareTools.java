@@ -8,13 +8,13 @@ import java.util.regex.Pattern;
 import java.util.stream.*;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 import org.apache.kafka.tools.*;
 import org.apache.kafka.tools.consumer.ConsoleShareConsumer;
 import org.apache.kafka.tools.consumer.group.ShareGroupCommand;
 
 public class ShareTools extends JavaTools {
-  static final Main CONFIGS = kafka.admin.ConfigCommand::main;
+  static final Main CONFIGS = org.apache.kafka.tools.ConfigCommand::main;
   static final List<Runnable> HOOKS = new ArrayList<>();
 
   /** A tool with what it does when its process ends. */

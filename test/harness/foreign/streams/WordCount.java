@@ -40,7 +40,8 @@ public class WordCount {
       public void onBatchRestored(org.apache.kafka.common.TopicPartition at, String store, long end, long count) {}
       public void onRestoreEnd(org.apache.kafka.common.TopicPartition at, String store, long count) { System.out.println("restored " + count); }
     });
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP))));
+    var onClose = settings.containsKey("group.instance.id") ? CloseOptions.GroupMembershipOperation.REMAIN_IN_GROUP : CloseOptions.GroupMembershipOperation.LEAVE_GROUP;
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(CloseOptions.groupMembershipOperation(onClose))));
     streams.start();
     while (settings.containsKey("application.server")) { // where an interactive query would find each partition of the store
       Thread.sleep(500);

@@ -26,10 +26,10 @@ const writer = await nodes.writer();
 const instances = new Map();
 let lines = [];
 
-function start(number, protocol = "streams") {
+function start(number, protocol = "streams", ...more) {
   Object.assign(process.env, { STREAMS_BOOTSTRAP: nodes.brokers.join(","), STREAMS_STATE: join(folder, `${number}`) });
   const settings = [`group.protocol=${protocol}`, "num.stream.threads=2", `application.server=localhost:${number}`];
-  const child = java("WordCount", ...PATIENT, ...settings, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = java("WordCount", ...PATIENT, ...settings, ...more, { stdio: ["ignore", "pipe", "pipe"] });
   const instance = { child, restored: 0, endpoints: "" };
   child.stdout.on("data", (chunk) => {
     for (const [, count] of String(chunk).matchAll(/^restored (\d+)$/gm)) instance.restored += Number(count);
@@ -134,6 +134,8 @@ const STEPS = {
     await tool("--list --state", /words\s+Stable/);
     await tool("--describe --group words --members --verbose", /ACTIVE/, /STANDBY/);
     await tool("--describe --group words --offsets", /words\s+lines\s+3\s+0/);
+    await tool("--describe --group words --state --verbose", /sticky/);
+    await tool("--describe --group words --topology", /No topology description is stored/);
     await tool("--delete --group words", /not empty|not EMPTY|NotEmpty/i);
   },
   async "an instance is killed with its disk, and the standbys take over"() {
@@ -169,6 +171,17 @@ const STEPS = {
     await stableWith(2, 0);
     await countExactly();
     await stop(2, "SIGTERM");
+  },
+  async "a static instance restarts without a rebalance"() {
+    start(2, "streams", "group.instance.id=two");
+    const before = await stableWith(2, 0);
+    await stop(2, "SIGTERM");
+    start(2, "streams", "group.instance.id=two");
+    await countExactly();
+    const after = await stableWith(2, 0);
+    if (after.groupEpoch !== before.groupEpoch) throw new Error(`epoch ${before.groupEpoch} became ${after.groupEpoch}`);
+    await stop(2, "SIGTERM");
+    await until(60, "the sessions have timed out", async () => (await describe()).groupState === "Empty");
   },
   async "kafka-streams-groups.sh resets offsets, and deletes the group with its internal topics"() {
     await tool("--reset-offsets --group words --input-topic lines --to-earliest --execute", /words\s+lines\s+3\s+0/);

@@ -20,7 +20,7 @@ const RECORD_BYTES = 1_000;
 const topic = "orders";
 
 const site = await Site.create(mkdtempSync(join(tmpdir(), "kontiki-takeover-")), {
-  version: "4.3.1",
+  version: "4.4.0",
   jvm: ["-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"], // As kafka-server-start.sh has it.
   settings: { "log.segment.bytes": SEGMENT_BYTES },
   hasDefaults: true,

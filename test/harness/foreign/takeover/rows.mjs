@@ -36,5 +36,6 @@ export const ROWS = {
   "4.4-busy-stopped": { version: "4.4.0", controllers: 1, features: ["many-transactions"] },
   "4.4-busy-replicas-stopped": { version: "4.4.0", brokers: 3, controllers: 1, inTurn: true, features: ["many-transactions"], settings: { "min.insync.replicas": 1, "transaction.state.log.min.isr": 1 } },
   "4.4-transaction-version-1-killed": { version: "4.4.0", transactionVersion: 1, loss: "transactions:pending" },
+  "4.4-single-killed": { version: "4.4.0" },
   "4.4-kraft-killed": { version: "4.4.0", dynamic: true, brokers: 3 },
 };

@@ -83,7 +83,7 @@ const client = (...words) => java("TieredClient", nodes.brokers, ...words);
 const tool = (name, ...words) => java(`org.apache.kafka.tools.${name}`, "--bootstrap-server", nodes.brokers, ...words);
 const configure = (name, settings, type = "topics") =>
   java(
-    "kafka.admin.ConfigCommand",
+    "org.apache.kafka.tools.ConfigCommand",
     "--bootstrap-server",
     nodes.brokers,
     "--alter",
