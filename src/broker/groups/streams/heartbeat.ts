@@ -106,9 +106,9 @@ export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn)
 export function removeMember(group: StreamsGroup, id: string, turn: Turn): void {
   for (const change of removalOfMember(id)) turn.changes.make(change);
   bumpEpoch(group, turn, group.metadata ?? NO_METADATA);
-  // Record when the group became empty, which starts the retention period of its offsets.
+  // Record when the group became empty, which starts the retention period of its offsets. It needs no assignment.
   if (group.members.size === 0)
-    turn.changes.make({ of: "target-epoch", value: { epoch: targetEpochOf(group), atMs: turn.wallMs } });
+    turn.changes.make({ of: "target-epoch", value: { epoch: epochOf(group), atMs: turn.wallMs } });
 }
 
 export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat): boolean {

@@ -132,6 +132,13 @@ describe("tasks", () => {
     expect((await sim.answered(joining)).activeTasks).toHaveLength(1);
   });
 
+  test("the assignment epoch of an empty group is its group epoch", async () => {
+    const { sim, a } = await started();
+    await a.beat();
+    await a.beat(LEAVE);
+    expect(await sim.describe()).toMatchObject({ groupState: "Empty", groupEpoch: 3, assignmentEpoch: 3 });
+  });
+
   test("a full group lets a member rejoin, but rejects a new member", async () => {
     const { a, b } = await started({ "group.streams.max.size": 1 });
     await a.beat();
