@@ -34,7 +34,7 @@ const NOT_HERE = ["port", "schemasPort", "host", "advertised", "log"] as const;
 const FIRST_PORT = 9092;
 /** Where `kontiki dev` serves the schema registry. */
 const REGISTRY_PORT = 8081;
-const CONTROL_PORT = "9080";
+const FAULT_CONTROL_PORT = "9080";
 
 /** Defines a container that runs a test cluster. Call `start()` to launch the container. */
 export class KontikiContainer extends GenericContainer {
@@ -57,7 +57,16 @@ export class KontikiContainer extends GenericContainer {
           `KontikiContainer: unsupported option ${name}: ports are mapped automatically, and logs() returns the log`,
         );
     this.#options = { ...options, nodes: options.nodes ?? 1 };
-    this.withCommand(["dev", "--control", CONTROL_PORT, "--port", String(FIRST_PORT), "--host", "0.0.0.0", "--idle"])
+    this.withCommand([
+      "dev",
+      "--control",
+      FAULT_CONTROL_PORT,
+      "--port",
+      String(FIRST_PORT),
+      "--host",
+      "0.0.0.0",
+      "--idle",
+    ])
       .withExposedPorts(...portsOf(options), ...(options.schemas === true ? [REGISTRY_PORT] : []))
       .withWaitStrategy(Wait.forLogMessage("control: http://"));
   }
@@ -128,7 +137,7 @@ async function startCluster(container: StartedTestContainer, options: KontikiCon
  */
 function askBy(container: StartedTestContainer): Ask {
   return async (method, path, body = {}) => {
-    const command = ["kontiki", "control", "--port", CONTROL_PORT, "--ascii", method, path, JSON.stringify(body)];
+    const command = ["kontiki", "control", "--port", FAULT_CONTROL_PORT, "--ascii", method, path, JSON.stringify(body)];
     const { exitCode, stdout, stderr } = await container.exec(command);
     if (exitCode === 0) return JSON.parse(stdout) as unknown;
     throw new Error(stderr.replace(/^kontiki: /, "").trim() || `${method} ${path}: exit code ${exitCode}: ${stdout}`);

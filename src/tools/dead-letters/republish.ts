@@ -92,7 +92,7 @@ export class Republisher {
     const { box, tally, max } = this.run;
     let next = this.range.end;
     if (this.#offset === next) return;
-    await this.#findArrived();
+    await this.#findAlreadyRepublished();
     for await (const letter of lettersIn(box, this.range)) {
       const { offset } = letter.record;
       if (tally.putBack >= max) {
@@ -113,7 +113,7 @@ export class Republisher {
     return this.#offset < this.#sentEnd;
   }
 
-  async #findArrived(): Promise<void> {
+  async #findAlreadyRepublished(): Promise<void> {
     const { logs } = this.run.box;
     for (const [key, saved] of this.range.ends) {
       const where = partitionOf(key);

@@ -18,7 +18,7 @@ export class InputValidator {
   /** Keyed by the problem's text. There is a fixed number of texts, so the map is bounded. */
   readonly #problems = new Map<string, { count: number; readonly first: number }>();
   readonly #placement: PartitionerCheck;
-  readonly #topics = new Set<string>();
+  readonly #inputTopics = new Set<string>();
   #hasNotedUnknown = false;
 
   constructor(
@@ -60,7 +60,7 @@ export class InputValidator {
 
   /** Lines that name no source topic were not saved by a consumer, so their author has chosen the partitions. */
   get #isStrict(): boolean {
-    return this.target.needsKeys && this.#topics.size > 0;
+    return this.target.needsKeys && this.#inputTopics.size > 0;
   }
 
   /** Unreadable topic settings cause only a warning, because producing requires just the Write permission. */
@@ -84,7 +84,7 @@ export class InputValidator {
   #addSaved(line: number, { key, timestamp }: NewRecord, saved: Saved, nowMs: number): void {
     const { options, target } = this;
     if (target.isUnknown && !this.#hasNotedUnknown) this.#noteUnknownSettings(saved);
-    if (saved.topic !== undefined && this.#topics.size <= TOPICS_MAX) this.#topics.add(saved.topic);
+    if (saved.topic !== undefined && this.#inputTopics.size <= TOPICS_MAX) this.#inputTopics.add(saved.topic);
     if (saved.partition !== undefined && options.partition === undefined)
       this.#placement.add(key, saved.partition, saved.isKeyChanged);
     if (saved.transaction !== undefined && options.uncommitted === undefined)
@@ -107,8 +107,8 @@ export class InputValidator {
   }
 
   #mergedTopics(): readonly string[] {
-    if (this.#topics.size < 2 || this.options.mergeTopics === true) return [];
-    const names = Array.from(this.#topics, (name, i) => (i < TOPICS_MAX ? JSON.stringify(name) : "…")).join(", ");
+    if (this.#inputTopics.size < 2 || this.options.mergeTopics === true) return [];
+    const names = Array.from(this.#inputTopics, (name, i) => (i < TOPICS_MAX ? JSON.stringify(name) : "…")).join(", ");
     const effect = this.target.needsKeys ? ", where equal keys replace each other" : "";
     return [
       `records of several topics (${names}) are all written to ${this.target.topic}${effect}. Use --only-topic NAME to load one topic, or --merge-topics to load all`,

@@ -85,7 +85,7 @@ export function afterSlowRun(speed: DiskSpeed, run: SlowRun, { nowMs, resumedMs,
   const peerMs = medianMs(window);
   if (peerMs === null || !isMuchSlower(syncMs, peerMs, window)) return speed;
   if (speed.name === "normal") return becomeSlow(speed, syncMs, peerMs, window);
-  return { ...speed, faster: allFaster(speed, syncMs, window) };
+  return { ...speed, faster: allFasterPeers(speed, syncMs, window) };
 }
 
 function afterNormal(speed: NormalDisk, syncMs: number, window: SyncWindow): DiskSpeed {
@@ -105,7 +105,7 @@ function becomeSlow({ recovery }: NormalDisk, syncMs: number, peerMs: number, wi
 function afterSlow(speed: SlowDisk, syncMs: number, window: SyncWindow): DiskSpeed {
   const peerMs = medianMs(window) ?? speed.peerMs;
   if (isMuchSlower(syncMs, peerMs, window)) {
-    const faster = allFaster(speed, syncMs, window);
+    const faster = allFasterPeers(speed, syncMs, window);
     // Even a healthy disk has a slow window now and then, which must not restart a long observation.
     return { ...speed, windows: Math.max(0, speed.windows - FAST.windows), syncMs, peerMs, faster };
   }
@@ -126,7 +126,7 @@ function fasterPeers(syncMs: number, window: SyncWindow): readonly NodeId[] {
   return window.peers.flatMap((peer) => (isMuchSlower(syncMs, peer.syncMs, window) ? peer.id : []));
 }
 
-function allFaster({ faster }: SlowDisk, syncMs: number, window: SyncWindow): readonly NodeId[] {
+function allFasterPeers({ faster }: SlowDisk, syncMs: number, window: SyncWindow): readonly NodeId[] {
   return [...new Set([...faster, ...fasterPeers(syncMs, window)])];
 }
 

@@ -24,7 +24,7 @@ async function verified(f: string): Promise<HistoryEntry[]> {
   return (await kafka.history()).filter((entry) => entry.f === f && entry.type !== "invoke");
 }
 
-test("a history uses the simulator's format and ends with the logs", async () => {
+test("the client history uses the simulator's format, and ends with each partition's final log", async () => {
   const producer = await producerOf(kafkaJs(kafka, "shop"));
   await producer.send(order("one"));
   await producer.disconnect();
