@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), "kontiki-e2e-"));
 function lab(...options: readonly string[]) {
   const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, "lab", "old-consumer", ...options], {
     encoding: "utf8",
-    env: { ...process.env, TMPDIR: folder },
+    env: { ...process.env, TMPDIR: folder, NODE_DISABLE_COMPILE_CACHE: "1" },
   });
   return { status, stdout, stderr };
 }

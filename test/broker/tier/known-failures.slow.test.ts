@@ -197,10 +197,18 @@ test("many readers share a fixed amount of memory, and all finish (KAFKA-19763, 
   await stage.offloaded();
   const { share } = stage.services().tier.bucket;
   share.limitBytes = 6 * MIB;
+  // `peakBytes` includes the uploads, which ran with a higher limit.
+  const usage: number[] = [];
+  const add = share.add.bind(share);
+  share.add = (bytes) => {
+    add(bytes);
+    usage.push(share.usedBytes);
+  };
   const starts = range(0, 12).map((i) => 2 * i);
   const reads = await Promise.all(starts.map((from) => stage.read(from)));
   expect(reads).toEqual(starts.map((from) => range(from, 25)));
-  expect(share.peakBytes).toBeLessThan(share.limitBytes);
+  expect(Math.max(...usage)).toBeGreaterThan(0);
+  expect(Math.max(...usage)).toBeLessThan(share.limitBytes);
   expect(share.waits).toBeGreaterThan(0);
 });
 

@@ -43,7 +43,7 @@ const LESSONS = {
     /begins term/,
     /votes for node \d in term/,
     /wins term/,
-    /starts as a follower/,
+    /starts in term \d+, with a log/,
     /^A fault begins.*isolated/,
     /appends/,
     /wins term/,
