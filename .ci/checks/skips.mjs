@@ -49,7 +49,7 @@ const BY_SYSTEM = [
   { in: "lab/probe.test.ts", name: /known by both of its ports/, most: 1, when: !isLinux, why: "it reads /proc" },
   { in: "cpu-usage.e2e.test.ts", name: /^a reading has/, most: 1, when: !isLinux, why: "it reads /proc" },
   { in: "host/accepted-sockets.test.ts", name: /^on Linux /, most: 8, when: !isLinux, why: "it uses Linux's system calls" },
-  { in: "host/known-first.test.ts", name: /^(a node|a stream|streams) /, most: 5, when: isMac, why: "loopback has only one IPv4 address" },
+  { in: "host/last-known-address.test.ts", name: /^(a node|a stream|streams) /, most: 5, when: isMac, why: "loopback has only one IPv4 address" },
   { in: "host/network.test.ts", name: /the last descriptors|give way to a client/, most: 2, when: isWindows, why: "sockets do not use file descriptors" },
   { in: "host/other-systems.test.ts", name: /takes the place of a socket/, most: 1, when: isWindows, why: "Node has no socket files" },
   { in: "host/unacknowledged.test.ts", name: /a single large write/, most: 2, when: isWindows, why: "a write reports no progress" },

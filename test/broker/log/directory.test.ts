@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { UnusableLogDirectory } from "../../../src/broker/log/directory/directory-owner.js";
-import { hostMaking } from "../../platform/host/making.js";
+import { hostMaking } from "../../platform/host/world-factory.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { DirectoryTaken } from "../../../src/broker/log/partition-log.js";
 import { MemoryDisk } from "./memory-disk.js";

@@ -12,7 +12,7 @@ import { openLogDirectory } from "../../../src/broker/log/directory/log-director
 import { createPartitionDirectory } from "../../../src/broker/log/directory/partition-directory.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
 import { command, sleep, within } from "../../harness/chaos/commands.js";
-import { hostMaking } from "../../platform/host/making.js";
+import { hostMaking } from "../../platform/host/world-factory.js";
 import { TextMachine } from "../../controller/raft/nodes.js";
 import { append, headersOf, NOW, openLog, readAll, TOPIC_ID } from "./world.js";
 

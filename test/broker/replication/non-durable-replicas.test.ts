@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectories } from "../../../src/broker/replication/log-directories.js";
 import { NonDurableReplicas } from "../../../src/broker/replication/non-durable-replicas.js";
-import { hostMaking, type HostMaking } from "../../platform/host/making.js";
+import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
 
 let making: HostMaking;
 afterEach(() => making.end());

@@ -8,7 +8,7 @@ import { foreignProtocolOf } from "../../../src/broker/server/wrong-protocol-det
 import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import { hostMaking, type HostMaking } from "../../platform/host/making.js";
+import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
 
 const LARGEST_BYTES = 0x7fffffff; // the size limit may be as large as any valid frame length
 

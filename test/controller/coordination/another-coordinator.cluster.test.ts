@@ -16,7 +16,7 @@ import { AddRaftVoterRequest } from "../../../src/protocol/wire/messages/80-add-
 import { RemoveRaftVoterRequest } from "../../../src/protocol/wire/messages/81-remove-raft-voter.js";
 import { withClient } from "../../broker/server/client.js";
 import { until } from "../../e2e/cluster.js";
-import { hostMaking, type HostMaking } from "../../platform/host/making.js";
+import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
 import { MemoryController } from "./memory-controller.js";
 import { NO_AUDIT } from "../../broker/server/request-context.js";
 

@@ -15,7 +15,7 @@ import {
 } from "../../../src/controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../src/controller/zookeeper/client/session.js";
 import type { Change, WatchEvent } from "../../../src/controller/zookeeper/wire/messages.js";
-import { type HostMaking, hostMaking } from "../../platform/host/making.js";
+import { type HostMaking, hostMaking } from "../../platform/host/world-factory.js";
 import { Link } from "./conformance-link.js";
 
 export interface Ensemble {

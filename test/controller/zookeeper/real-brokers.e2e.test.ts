@@ -12,7 +12,7 @@ import type { FoundZooKeeper } from "../../../src/testing/lab/locate-zookeeper-j
 import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
 import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-server-process.js";
 import { ProcessCluster, until } from "../../e2e/cluster.js";
-import { type HostMaking, hostMaking } from "../../platform/host/making.js";
+import { type HostMaking, hostMaking } from "../../platform/host/world-factory.js";
 import { findRealZooKeeper } from "./real-zookeeper.js";
 import { RecordLoad } from "./record-load.js";
 

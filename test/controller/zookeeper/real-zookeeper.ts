@@ -4,7 +4,7 @@
  */
 import { type FoundZooKeeper, findZooKeeper } from "../../../src/testing/lab/locate-zookeeper-jars.js";
 import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
-import { type HostMaking, hostMaking } from "../../platform/host/making.js";
+import { type HostMaking, hostMaking } from "../../platform/host/world-factory.js";
 import type { Ensemble } from "./conformance.js";
 
 const TICK_MS = 500;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, later, type MakeMaking, within } from "./making.js";
+import { expectNeverSettled, later, type MakeMaking, within } from "./world-factory.js";
 
 export function describeClock(name: string, make: MakeMaking): void {
   describe(`Clock: ${name}`, () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, faultOf, type MakeMaking, within } from "./making.js";
+import { expectNeverSettled, faultOf, type MakeMaking, within } from "./world-factory.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array | null) => (content === null ? null : new TextDecoder().decode(content));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { type Making } from "./making.js";
+import { type Making } from "./world-factory.js";
 
 /** @param lines returns what the implementation's loggers have written, one object per line, in order */
 export function describeLogger(

@@ -7,7 +7,7 @@ import {
 } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, faultOf, later, type MakeMaking, until, within } from "./making.js";
+import { expectNeverSettled, faultOf, later, type MakeMaking, until, within } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { type MakeMaking, within } from "./making.js";
+import { type MakeMaking, within } from "./world-factory.js";
 
 export function describeRandom(name: string, make: MakeMaking): void {
   describe(`Random: ${name}`, () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { later, until } from "./making.js";
+import { later, until } from "./world-factory.js";
 
 /** Two Worlds: the server listens at `address`, and the client opens streams to it. */
 export interface RpcMaking {

@@ -9,7 +9,7 @@ import { ACCEPTS_PER_TURN } from "../../../src/platform/host/network/pending-acc
 import { socketCalls } from "../../../src/platform/host/network/socket-syscalls.js";
 import type { Connection, ListenOptions, SocketBuffers } from "../../../src/platform/world/network.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const authority = Authority.create();
 const material = { own: authority.issue(), authorities: null };

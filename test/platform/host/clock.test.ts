@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { describeClock } from "../conformance/clock.js";
-import { hostMaking, makeHost } from "./making.js";
+import { hostMaking, makeHost } from "./world-factory.js";
 
 describeClock("Node", makeHost);
 

@@ -4,7 +4,7 @@
  */
 import * as fs from "node:fs";
 import { expect, test, vi } from "vitest";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 test("files are synced while directories cannot be opened", async () => {
   const making = await hostMaking();

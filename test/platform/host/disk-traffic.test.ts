@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { DiskFailureGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
 import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
 import type { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {
   const traffic = new IoScheduler({ halted: false, check: () => undefined } as unknown as HostLifetime, "raft");

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { expect, test } from "vitest";
 import { describeDisk } from "../conformance/disk.js";
-import { hostMaking, makeHost } from "./making.js";
+import { hostMaking, makeHost } from "./world-factory.js";
 
 describeDisk("Node, data", makeHost);
 describeDisk("Node, raft", () => hostMaking({ syncClass: "raft" }));

@@ -5,7 +5,7 @@ import { addressesOf } from "../../../src/platform/host/network/listener-bind-ad
 import { serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { addressText } from "../../../src/platform/world/host-port-format.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const IPV6 = Object.values(os.networkInterfaces()).some(
   (one) => one?.some(({ address }) => address === "::1") === true,

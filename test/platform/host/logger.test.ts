@@ -1,5 +1,5 @@
 import { describeLogger } from "../conformance/logger.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 describeLogger("Node, pino", async () => {
   const making = await hostMaking();

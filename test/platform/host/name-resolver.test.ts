@@ -9,8 +9,8 @@ import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { NoSuchName } from "../../../src/platform/world/network.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
-import { faultOf } from "../conformance/making.js";
-import { hostMaking } from "./making.js";
+import { faultOf } from "../conformance/world-factory.js";
+import { hostMaking } from "./world-factory.js";
 
 const HERE: LookupAddress = { address: "127.0.0.1", family: 4 };
 

@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 import { describeNetwork } from "../conformance/network.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
 import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptor-budget.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 /** No name server is queried. */
 const names = new NameResolver((name) =>

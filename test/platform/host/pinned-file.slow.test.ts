@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { canSendFiles } from "../../../src/platform/host/network/zero-copy-sendfile.js";
 import type { Disk } from "../../../src/platform/world/disk.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const CONTENT = Buffer.alloc(8192, "x");
 const isSupported = canSendFiles() && [0xef53, 0x58465342].includes(fs.statfsSync(tmpdir()).type); // ext4, XFS

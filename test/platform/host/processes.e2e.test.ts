@@ -6,9 +6,9 @@ import * as path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
-import { later } from "../conformance/making.js";
+import { later } from "../conformance/world-factory.js";
 import { type Built, buildHost } from "./built.js";
-import { hostMaking, type HostMaking } from "./making.js";
+import { hostMaking, type HostMaking } from "./world-factory.js";
 
 let built: Built;
 const children: ChildProcess[] = [];

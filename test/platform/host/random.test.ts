@@ -1,4 +1,4 @@
 import { describeRandom } from "../conformance/random.js";
-import { makeHost } from "./making.js";
+import { makeHost } from "./world-factory.js";
 
 describeRandom("Node", makeHost);

@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { FarRelay } from "./far-relay.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 import { tlsOfNodes } from "./tls-of-nodes.js";
 
 const HOST = "127.0.0.1";

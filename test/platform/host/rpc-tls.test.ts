@@ -8,7 +8,7 @@ import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import type { TlsMaterial } from "../../../src/platform/world/tls-option-types.js";
 import { describeRpc } from "../conformance/rpc.js";
 import { Authority, type Identity, type Wanted } from "../../protocol/security/certificates.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 const METHOD = "kontiki.test.v1.Test/Echo";

@@ -4,7 +4,7 @@ import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { PortCarrier } from "../../../src/platform/host/rpc/port-carrier.js";
 import { describeRpc, type RpcMaking } from "../conformance/rpc.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 

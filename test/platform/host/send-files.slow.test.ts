@@ -12,7 +12,7 @@ import type { DiskFile } from "../../../src/platform/world/disk.js";
 import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { drawsFrom } from "../../broker/log/world.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 const KIB = 1024;
 const nothing = () => undefined;

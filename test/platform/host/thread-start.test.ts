@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { isWorkerFailure } from "../../../src/platform/world/worker-failure.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 vi.mock("../../../src/platform/host/threads/start-worker.js", () => ({
   startWorker() {

@@ -8,9 +8,9 @@ import { poolThreads } from "../../../src/platform/host/threads/worker-job-pool.
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import type { OwnWorker } from "../../../src/platform/world/world.js";
-import { later } from "../conformance/making.js";
+import { later } from "../conformance/world-factory.js";
 import { type Built, buildHost } from "./built.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 let built: Built;
 beforeAll(() => {

@@ -8,7 +8,7 @@ import { TlsHandshakes } from "../../../src/platform/host/tls/tls-handshakes.js"
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsMaterial, TlsServerOptions, TlsVersion } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking, type HostMaking } from "./making.js";
+import { hostMaking, type HostMaking } from "./world-factory.js";
 
 const authority = Authority.create();
 const { key, chain } = authority.issue();

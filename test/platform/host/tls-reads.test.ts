@@ -10,7 +10,7 @@ import type { HostWorld } from "../../../src/platform/host/create-real-world.js"
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsServerOptions } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking, type HostMaking } from "./making.js";
+import { hostMaking, type HostMaking } from "./world-factory.js";
 
 const authority = Authority.create();
 const material = { own: authority.issue(), authorities: authority.certificate };

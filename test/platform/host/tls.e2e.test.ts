@@ -10,7 +10,7 @@ import type { TlsClientOptions, TlsMaterial, TlsServerOptions } from "../../../s
 import { describeNetwork } from "../conformance/network.js";
 import { Authority, type Identity } from "../../protocol/security/certificates.js";
 import { withLongSubjectLength } from "../../protocol/security/odd-certificate.js";
-import { hostMaking, type HostMaking } from "./making.js";
+import { hostMaking, type HostMaking } from "./world-factory.js";
 
 const authority = Authority.create("Ours");
 const other = Authority.create("Theirs");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PrivateDirectory } from "../../../src/platform/host/disk/private-directory.js";
-import { hostMaking } from "./making.js";
+import { hostMaking } from "./world-factory.js";
 
 test("directories and backup files are synced even if file handles lack sync()", async () => {
   const handle = await fs.promises.open(__filename);

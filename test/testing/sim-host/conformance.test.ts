@@ -5,7 +5,7 @@ import { describeLogger } from "../../platform/conformance/logger.js";
 import { describeNetwork } from "../../platform/conformance/network.js";
 import { describeRandom } from "../../platform/conformance/random.js";
 import { describeRpc } from "../../platform/conformance/rpc.js";
-import { makeSim, simMaking, simRpcMaking } from "./making.js";
+import { makeSim, simMaking, simRpcMaking } from "./world-factory.js";
 
 for (const seed of [1, 2, 3]) {
   describeClock(`simulated, seed ${seed}`, makeSim(seed));

@@ -7,7 +7,7 @@ import { override } from "../../../src/platform/base/method-override-proxy.js";
 import { listsLock } from "../../../src/platform/host/disk/detect-external-file-lock.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { filesStamp, stillRunning } from "../../../src/tools/takeover/detect-running-kafka.js";
-import { hostMaking, type HostMaking } from "../../platform/host/making.js";
+import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
 
 const HOLDER = `
   const lock = new Int16Array(16).fill(1, 0, 1); // F_WRLCK, of the whole file

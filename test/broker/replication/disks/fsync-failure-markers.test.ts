@@ -5,7 +5,7 @@ import { SYNC_FAILED, UNSYNCED } from "../../../../src/broker/log/files/file-nam
 import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-slot.js";
 import { noteFailure } from "../../../../src/broker/replication/disks/fsync-failure-markers.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
-import { hostMaking } from "../../../platform/host/making.js";
+import { hostMaking } from "../../../platform/host/world-factory.js";
 
 test("at the next start, a failure record on another disk marks only the logs of the failed disk", async () => {
   const making = await hostMaking();

@@ -12,7 +12,7 @@ import { readLiveTree } from "../../../../src/tools/takeover/zookeeper/read-live
 import { readStoredTree } from "../../../../src/tools/takeover/zookeeper/rebuild-znodes-from-files.js";
 import { find, znode, type ZnodeTree } from "../../../../src/tools/takeover/zookeeper/tree.js";
 import { findRealZooKeeper } from "../../../controller/zookeeper/real-zookeeper.js";
-import { hostMaking } from "../../../platform/host/making.js";
+import { hostMaking } from "../../../platform/host/world-factory.js";
 import { flatten } from "./sample.js";
 
 const linesOf = ({ root }: ZnodeTree) =>

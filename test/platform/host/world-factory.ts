@@ -10,7 +10,7 @@ import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { type HostWorld, makeWorld } from "../../../src/platform/host/create-real-world.js";
 import type { Halt } from "../../../src/platform/world/halt-guard.js";
-import type { MakeMaking, Making } from "../conformance/making.js";
+import type { MakeMaking, Making } from "../conformance/world-factory.js";
 
 export interface HostMaking extends Making {
   world(options?: { readonly disk?: string; readonly rpc?: Carrier }): Promise<HostWorld>;

@@ -1,7 +1,7 @@
 /** The simulator's World factory: one machine, on which each World is a separate process, as with the Node factory. */
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
-import type { MakeMaking, Making } from "../../platform/conformance/making.js";
+import type { MakeMaking, Making } from "../../platform/conformance/world-factory.js";
 import type { RpcMaking } from "../../platform/conformance/rpc.js";
 
 export interface SimMaking extends Making {

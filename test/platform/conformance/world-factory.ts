@@ -1,6 +1,6 @@
 /**
  * What an implementation of the World provides to a conformance suite. The Node implementation is
- * test/platform/host/making.ts.
+ * test/platform/host/world-factory.ts.
  */
 import { expect } from "vitest";
 import type { World } from "../../../src/platform/world/world.js";

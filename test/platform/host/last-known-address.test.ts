@@ -11,8 +11,8 @@ import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { DnsCache } from "../../../src/platform/world/dns-cache.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
-import { faultOf } from "../conformance/making.js";
-import { hostMaking, type HostMaking } from "./making.js";
+import { faultOf } from "../conformance/world-factory.js";
+import { hostMaking, type HostMaking } from "./world-factory.js";
 
 vi.mock("../../../src/platform/host/real-timers.js", async (original) => ({
   ...(await original<object>()),
