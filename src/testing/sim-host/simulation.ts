@@ -115,7 +115,8 @@ export class Simulation {
     let machine = this.#machines.get(name);
     if (machine === undefined) {
       const write: LogSink = (level, fields, message) => {
-        if (LEVELS.indexOf(level) >= this.#minLogLevel) this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
+        if (LEVELS.indexOf(level) >= this.#minLogLevel)
+          this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
       };
       const log = this.trace.withText ? write : null;
       machine = new Machine(name, this.#around, this.seeded.fork(`machine ${name}`), options, log);

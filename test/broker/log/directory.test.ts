@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/branded-id-types.js";
 import { UnusableLogDirectory } from "../../../src/broker/log/directory/directory-owner.js";
-import { hostMaking } from "../../platform/host/world-factory.js";
+import { hostWorldFactory } from "../../platform/host/world-factory.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { DirectoryTaken } from "../../../src/broker/log/partition-log.js";
 import { MemoryDisk } from "./memory-disk.js";
@@ -253,9 +253,9 @@ describe("checkpoints", () => {
 
 describe("on a real disk", () => {
   test("logs are written, closed, and opened again; few files stay open for many logs", async () => {
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     try {
-      const world = await making.world({ disk: "one" });
+      const world = await worlds.world({ disk: "one" });
       const directory = await openLogDirectory(world, {
         path: "logs",
         nodeId: nodeId(1),
@@ -293,7 +293,7 @@ describe("on a real disk", () => {
       await directory.close(3n);
       world.halt("stopped");
 
-      const next = await making.world({ disk: "one" });
+      const next = await worlds.world({ disk: "one" });
       const again = await openLogDirectory(next, { path: "logs", nodeId: nodeId(1), clusterId: "c" });
       expect([again.cleanShutdown, again.previousBrokerEpoch, (await again.found()).length]).toEqual([true, 3n, 40]);
       const reopened = await Promise.all(
@@ -302,7 +302,7 @@ describe("on a real disk", () => {
       expect(reopened.every((log, i) => log.recovery.clean && readAll(log).equals(bytes[i] as Buffer))).toBe(true);
       next.halt("killed");
 
-      const last = await making.world({ disk: "one" });
+      const last = await worlds.world({ disk: "one" });
       const unclean = await openLogDirectory(last, { path: "logs", nodeId: nodeId(1), clusterId: "c" });
       const log = await openLog(unclean, { segmentBytes: 4000 }, { partition: 7 });
       expect([log.recovery.clean, log.recovery.cutBytes, readAll(log).equals(bytes[7] as Buffer)]).toEqual([
@@ -315,7 +315,7 @@ describe("on a real disk", () => {
         base: 40,
       });
     } finally {
-      await making.end();
+      await worlds.end();
     }
   }, 60_000);
 });

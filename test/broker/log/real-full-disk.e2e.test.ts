@@ -12,7 +12,7 @@ import { openLogDirectory } from "../../../src/broker/log/directory/log-director
 import { createPartitionDirectory } from "../../../src/broker/log/directory/partition-directory.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
 import { command, sleep, within } from "../../harness/chaos/commands.js";
-import { hostMaking } from "../../platform/host/world-factory.js";
+import { hostWorldFactory } from "../../platform/host/world-factory.js";
 import { TextMachine } from "../../controller/raft/nodes.js";
 import { append, headersOf, NOW, openLog, readAll, TOPIC_ID } from "./world.js";
 
@@ -80,9 +80,9 @@ test("creating a directory on a full disk fails with a disk-full error, and leav
   const path = await mount("tmpfs");
   if (path === null) return context.skip("tmpfs cannot be mounted here");
   await command("mount", ["-o", "remount,nr_inodes=2", path]);
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  const { disk } = await making.world();
+  const worlds = await hostWorldFactory();
+  onTestFinished(() => worlds.end());
+  const { disk } = await worlds.world();
   await expect(createPartitionDirectory(disk, `${path}/orders-0`, TOPIC_ID)).rejects.toMatchObject({ code: "full" });
   expect(fs.readdirSync(path)).toEqual([]);
   await disk.makeDirectory(`${path}/orders-0`);
@@ -96,10 +96,10 @@ test.for(CASES)(
   async ({ kind, ballast }, context) => {
     const path = await mount(kind);
     if (path === null) return context.skip(`${kind} cannot be mounted here`);
-    const making = await hostMaking();
-    onTestFinished(() => making.end());
+    const worlds = await hostWorldFactory();
+    onTestFinished(() => worlds.end());
     const start = async () => {
-      const world = await making.world({ disk: "unused" });
+      const world = await worlds.world({ disk: "unused" });
       const machine = new TextMachine();
       const peers = [{ id: nodeId(1), host: "127.0.0.1", port: 1 }];
       const config = { nodeId: nodeId(1), directory: `${path}/quorum`, peers, electionMs: 300, heartbeatMs: 50 };
@@ -150,7 +150,7 @@ test.for(CASES)(
     await second.log.close();
     await Promise.all([second.directory.close(1n), second.quorum.close()]);
     expect(fs.existsSync(join(path, ".kafka_cleanshutdown"))).toBe(true);
-    expect(making.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
+    expect(worlds.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
     console.log(`${kind}: written ${returnedMs} ms after there was room, room ${freedMs} ms after retention`);
   },
 );

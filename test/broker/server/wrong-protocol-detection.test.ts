@@ -8,16 +8,16 @@ import { foreignProtocolOf } from "../../../src/broker/server/wrong-protocol-det
 import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/api-handler-dependencies.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
-import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "../../platform/host/world-factory.js";
 
 const LARGEST_BYTES = 0x7fffffff; // the size limit may be as large as any valid frame length
 
-let making: HostMaking;
-afterEach(() => making.end());
+let worlds: HostWorldFactory;
+afterEach(() => worlds.end());
 
 test("a non-Kafka protocol is logged once per peer, and its connections are closed", async () => {
-  making = await hostMaking();
-  const world = await making.world();
+  worlds = await hostWorldFactory();
+  const world = await worlds.world();
   const settings = {
     text: () => null,
     number: (name: string) =>
@@ -64,7 +64,7 @@ test("a non-Kafka protocol is logged once per peer, and its connections are clos
     const socket = open();
     await new Promise<void>((resolve) => socket.on("error", () => undefined).once("close", () => resolve()));
   }
-  const told = making.lines.map(
+  const told = worlds.lines.map(
     (line) => JSON.parse(line) as { readonly msg: string; readonly client: string; readonly sent?: string },
   );
   expect(told.map((one) => [one.msg, one.client, one.sent?.split(/[:,]/)[0]])).toEqual([

@@ -16,11 +16,11 @@ import { AddRaftVoterRequest } from "../../../src/protocol/wire/messages/80-add-
 import { RemoveRaftVoterRequest } from "../../../src/protocol/wire/messages/81-remove-raft-voter.js";
 import { withClient } from "../../broker/server/client.js";
 import { until } from "../../e2e/cluster.js";
-import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "../../platform/host/world-factory.js";
 import { MemoryController } from "./memory-controller.js";
 import { NO_AUDIT } from "../../broker/server/request-context.js";
 
-let making: HostMaking;
+let worlds: HostWorldFactory;
 const brokers: BrokerRole[] = [];
 const addresses = () => brokers.flatMap((one) => one.addresses.map(({ host, port }) => `${host}:${port}`));
 
@@ -28,7 +28,7 @@ function configOf(id: number): BrokerConfig {
   const given = new Map([
     ["broker.id", String(id)],
     ["listeners", "PLAINTEXT://127.0.0.1:0"],
-    ["log.dirs", `${making.root}/${id}`],
+    ["log.dirs", `${worlds.root}/${id}`],
     ["min.insync.replicas", "2"],
     ["offsets.topic.replication.factor", "3"],
     ["group.initial.rebalance.delay.ms", "0"],
@@ -37,10 +37,10 @@ function configOf(id: number): BrokerConfig {
 }
 
 beforeAll(async () => {
-  making = await hostMaking();
-  const controller = new MemoryController(await making.world(), configOf(0).settings);
+  worlds = await hostWorldFactory();
+  const controller = new MemoryController(await worlds.world(), configOf(0).settings);
   for (const id of [1, 2, 3]) {
-    const world = await making.world();
+    const world = await worlds.world();
     const config = configOf(id);
     brokers.push(await startBroker(world, config, controller.coordination(world, config.nodeId)));
   }
@@ -48,7 +48,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   for (const one of brokers) await one.close();
-  await making.end();
+  await worlds.end();
 });
 
 test("a client creates a replicated topic, produces and consumes, even while a broker stops", async () => {
@@ -81,7 +81,7 @@ test("a client creates a replicated topic, produces and consumes, even while a b
   await send(30);
   await until(20_000, "all records are read", () => got.size === 60);
   await Promise.all([consumer.disconnect(), producer.disconnect(), admin.disconnect()]);
-  expect(making.halts).toEqual([]);
+  expect(worlds.halts).toEqual([]);
 }, 60_000);
 
 test("requests about a quorum are not advertised, and are rejected", async () => {

@@ -15,7 +15,7 @@ import {
 } from "../../../src/controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../src/controller/zookeeper/client/session.js";
 import type { Change, WatchEvent } from "../../../src/controller/zookeeper/wire/messages.js";
-import { type HostMaking, hostMaking } from "../../platform/host/world-factory.js";
+import { type HostWorldFactory, hostWorldFactory } from "../../platform/host/world-factory.js";
 import { Link } from "./conformance-link.js";
 
 export interface Ensemble {
@@ -40,9 +40,9 @@ async function value<T>(asked: Promise<ZkResult<T>>): Promise<T> {
  * @param exact whether a read after a sync is never stale. On a busy machine, Apache ZooKeeper returns a stale read
  * once in a few hundred, so Kontiki must not rely on this guarantee there.
  */
-export function conformance(name: string, start: (making: HostMaking) => Promise<Ensemble>, exact = true): void {
+export function conformance(name: string, start: (worlds: HostWorldFactory) => Promise<Ensemble>, exact = true): void {
   describe(name, () => {
-    let making: HostMaking;
+    let worlds: HostWorldFactory;
     let world: World;
     let ensemble: Ensemble;
     let chroot = "";
@@ -50,14 +50,14 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
     let count = 0;
 
     beforeAll(async () => {
-      making = await hostMaking();
-      world = await making.world();
-      ensemble = await start(making);
+      worlds = await hostWorldFactory();
+      world = await worlds.world();
+      ensemble = await start(worlds);
     }, 90_000);
 
     afterAll(async () => {
       await ensemble.stop();
-      await making.end();
+      await worlds.end();
     });
 
     beforeEach(async () => {

@@ -12,7 +12,7 @@ import type { FoundZooKeeper } from "../../../src/testing/lab/locate-zookeeper-j
 import { startRealZooKeeper } from "../../../src/testing/lab/apache-zookeeper-launcher.js";
 import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-server-process.js";
 import { ProcessCluster, until } from "../../e2e/cluster.js";
-import { type HostMaking, hostMaking } from "../../platform/host/world-factory.js";
+import { type HostWorldFactory, hostWorldFactory } from "../../platform/host/world-factory.js";
 import { findRealZooKeeper } from "./real-zookeeper.js";
 import { RecordLoad } from "./record-load.js";
 
@@ -27,12 +27,12 @@ afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
 });
 
-async function startAll(making: HostMaking, program: FoundZooKeeper) {
-  const world = await making.world();
+async function startAll(worlds: HostWorldFactory, program: FoundZooKeeper) {
+  const world = await worlds.world();
   const ensemble = await startRealZooKeeper(world, {
     program,
     servers: 3,
-    directory: `${making.root}/zookeeper`,
+    directory: `${worlds.root}/zookeeper`,
     settings: { syncLimit: 4 }, // Followers abandon a leader that is silent for 2 s.
   });
   cleanUps.push(() => ensemble.close());
@@ -76,9 +76,9 @@ describe("brokers on Apache ZooKeeper", async () => {
   test(
     "no acknowledged write is lost if ZooKeeper is killed, frozen or restarted, or a session expires",
     async () => {
-      const making = await hostMaking();
-      cleanUps.push(() => making.end());
-      const { servers, cuts, cluster } = await startAll(making, found);
+      const worlds = await hostWorldFactory();
+      cleanUps.push(() => worlds.end());
+      const { servers, cuts, cluster } = await startAll(worlds, found);
       const retry = { retries: 30, initialRetryTime: 50, maxRetryTime: 500 };
       const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING, retry, requestTimeout: 10_000 });
       const load = await RecordLoad.start(kafka, "faults", NODES);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, later, type MakeMaking, within } from "./world-factory.js";
+import { expectNeverSettled, later, type MakeWorldFactory, within } from "./world-factory.js";
 
-export function describeClock(name: string, make: MakeMaking): void {
+export function describeClock(name: string, make: MakeWorldFactory): void {
   describe(`Clock: ${name}`, () => {
     test("timers fire in order of deadline, then of creation, and never early", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const delays = [7, 0, 3.5, 3.25, 3, 3, 150, 0.5, 0, 7];
         const fired: { readonly at: number; readonly i: number }[] = [];
         const startMs = clock.nowMs();
@@ -28,8 +28,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("a timer that is created later but due earlier fires first", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const order: string[] = [];
         const done = later();
         clock.after(30, () => {
@@ -42,8 +42,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("promises that one timer resolves continue before the next due timer fires", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const order: string[] = [];
         const done = later();
         clock.after(1, () => {
@@ -63,8 +63,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("a cancelled timer does not fire, even when it is due together with the one that cancels it", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const fired: number[] = [];
         const timers = Array.from({ length: 5000 }, (_, i) => clock.after(i % 3, () => fired.push(i)));
         const extra = clock.after(4, () => fired.push(-2));
@@ -81,8 +81,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("soon runs after the event and its promises, in order of calls", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const order: string[] = [];
         const done = later();
         clock.soon(() => order.push("soon 1"));
@@ -100,8 +100,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("yield lets due timers fire", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         let fired = false;
         clock.after(2, () => (fired = true));
         let turns = 0;
@@ -113,8 +113,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("monotonic time advances in fractions of a millisecond, and wall time is a plausible integer", () =>
-      within(make, async (making) => {
-        const { clock } = await making.world();
+      within(make, async (worlds) => {
+        const { clock } = await worlds.world();
         const before = clock.nowMs();
         await clock.sleep(3);
         expect(clock.nowMs() - before).toBeGreaterThanOrEqual(3);
@@ -123,8 +123,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("after halt no timer fires, nothing awaited settles, and synchronous calls throw", () =>
-      within(make, async (making) => {
-        const [dead, living] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [dead, living] = [await worlds.world(), await worlds.world()];
         let fired = 0;
         for (const delayMs of [0, 1, 5, 20]) dead.clock.after(delayMs, () => fired++);
         dead.clock.soon(() => fired++);
@@ -140,8 +140,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("an exception in a timer callback halts only the node that set the timer", () =>
-      within(make, async (making) => {
-        const [dead, living] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [dead, living] = [await worlds.world(), await worlds.world()];
         dead.clock.after(1, () => {
           throw new Error("a bug");
         });
@@ -150,8 +150,8 @@ export function describeClock(name: string, make: MakeMaking): void {
       }));
 
     test("a background promise that a node owns halts the node if it is rejected, but not if it is fulfilled", () =>
-      within(make, async (making) => {
-        const [dead, living] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [dead, living] = [await worlds.world(), await worlds.world()];
         dead.own(Promise.reject(new Error("nobody waited")), "work");
         living.own(Promise.resolve(), "work");
         await living.clock.sleep(1);

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, faultOf, type MakeMaking, within } from "./world-factory.js";
+import { expectNeverSettled, faultOf, type MakeWorldFactory, within } from "./world-factory.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array | null) => (content === null ? null : new TextDecoder().decode(content));
@@ -18,11 +18,11 @@ function thrown(act: () => unknown): unknown {
   return "nothing thrown";
 }
 
-export function describeDisk(name: string, make: MakeMaking): void {
+export function describeDisk(name: string, make: MakeWorldFactory): void {
   describe(`Disk: ${name}`, () => {
     test("every read method returns what was written, as if the file were one growing array", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const write = fc.record({
           position: fc.nat(200),
           parts: fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 4 }),
@@ -66,8 +66,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("one write accepts more buffers than the system's I/O vector limit", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const file = disk.open("many", { create: true });
         file.writeAt(
           0,
@@ -79,8 +79,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("two handles of a file see each other's bytes and lengths", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const writer = disk.open("shared", { create: true });
         const reader = disk.open("shared", { readOnly: true });
         writer.writeAt(0, [bytes("hello")]);
@@ -94,8 +94,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a hard link is a second name of the same file, and a listing shows it while both names exist", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         await disk.makeDirectory("links");
         await writeFileAtomically(disk, "links/a", bytes("one"));
         await disk.setModified?.("links/a", 1_700_000_000_123);
@@ -110,8 +110,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a read beyond the end is short or empty", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const file = disk.open("short", { create: true });
         file.writeAt(0, [bytes("abc")]);
         expect(file.readAt(2, new Uint8Array(9))).toBe(1);
@@ -121,8 +121,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a failed open reports its cause", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         await disk.makeDirectory("folder");
         expect(thrown(() => disk.open("absent"))).toBe("missing");
         expect(thrown(() => disk.open("absent/file", { create: true }))).toBe("missing");
@@ -133,8 +133,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a read-only handle does not write", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         disk.open("fixed", { create: true }).close();
         const file = disk.open("fixed", { readOnly: true });
         expect(thrown(() => file.writeAt(0, [bytes("x")]))).toBe("failed");
@@ -143,8 +143,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a closed file rejects all calls, but a read and a sync in progress complete", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const file = disk.open("closing", { create: true });
         file.writeAt(0, [bytes("kept")]);
         const into = new Uint8Array(4);
@@ -168,8 +168,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("many concurrent syncs and reads all complete", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const files = Array.from({ length: 40 }, (_, i) => disk.open(`f${i}`, { create: true }));
         for (const file of files) file.writeAt(0, [bytes(file.path)]);
         const reads = files.map((file) => file.read(0, new Uint8Array(1)));
@@ -178,8 +178,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("directories list their entries by name, with kind and size", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         await disk.makeDirectory("a/b/c");
         await disk.makeDirectory("a/b"); // The directory already exists.
         for (const name of ["b2", "B", "b10", "é"]) disk.open(`a/${name}`, { create: true }).writeAt(0, [bytes(name)]);
@@ -201,8 +201,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a directory listing has the modification times of its files", () =>
-      within(make, async (making) => {
-        const { disk, clock } = await making.world();
+      within(make, async (worlds) => {
+        const { disk, clock } = await worlds.world();
         const times = async () => (await disk.list(".")).map((entry) => entry.modifiedMs);
         const fromMs = clock.wallMs();
         const file = disk.open("file", { create: true });
@@ -220,8 +220,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("files can be renamed, replaced and removed", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         await disk.makeDirectory("d/e");
         const file = disk.open("d/one", { create: true });
         file.writeAt(0, [bytes("1")]);
@@ -245,8 +245,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a removed file stays readable through its handle", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         const file = disk.open("gone", { create: true });
         file.writeAt(0, [bytes("still here")]);
         await disk.unlink("gone");
@@ -256,8 +256,8 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("an atomic replacement leaves the new content and no temporary file", () =>
-      within(make, async (making) => {
-        const { disk } = await making.world();
+      within(make, async (worlds) => {
+        const { disk } = await worlds.world();
         for (const content of ["first", "2", ""]) {
           await writeFileAtomically(disk, "state", bytes(content));
           expect(text(await disk.readFile("state"))).toBe(content);
@@ -267,10 +267,10 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("a lock has one holder, within and across Worlds, until it is released or its holder halts", () =>
-      within(make, async (making) => {
-        const first = await making.world({ disk: "same" });
-        const second = await making.world({ disk: "same" });
-        const elsewhere = await making.world({ disk: "other" });
+      within(make, async (worlds) => {
+        const first = await worlds.world({ disk: "same" });
+        const second = await worlds.world({ disk: "same" });
+        const elsewhere = await worlds.world({ disk: "other" });
         const held = await first.disk.lock("lock");
         expect(held).not.toBeNull();
         expect(await first.disk.lock("lock")).toBeNull();
@@ -286,17 +286,17 @@ export function describeDisk(name: string, make: MakeMaking): void {
       }));
 
     test("reports free space and the boot id", () =>
-      within(make, async (making) => {
-        const [one, two] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [one, two] = [await worlds.world(), await worlds.world()];
         expect(await one.disk.freeBytes(".")).toBeGreaterThan(0);
         expect(await one.disk.bootId()).toBe(await two.disk.bootId());
         expect((await one.disk.bootId()).length).toBeGreaterThan(0);
       }));
 
     test("after halt nothing reaches the disk, nothing awaited settles, and synchronous calls throw", () =>
-      within(make, async (making) => {
-        const dead = await making.world({ disk: "same" });
-        const living = await making.world({ disk: "same" });
+      within(make, async (worlds) => {
+        const dead = await worlds.world({ disk: "same" });
+        const living = await worlds.world({ disk: "same" });
         const file = dead.disk.open("file", { create: true });
         file.writeAt(0, [bytes("before")]);
         const awaited: Promise<unknown>[] = [file.sync(), file.read(0, new Uint8Array(3))];

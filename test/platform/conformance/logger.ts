@@ -1,17 +1,17 @@
 import { describe, expect, test } from "vitest";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { type Making } from "./world-factory.js";
+import { type WorldFactory } from "./world-factory.js";
 
 /** @param lines returns what the implementation's loggers have written, one object per line, in order */
 export function describeLogger(
   name: string,
-  make: () => Promise<{ readonly making: Making; lines(): readonly { readonly [field: string]: unknown }[] }>,
+  make: () => Promise<{ readonly worlds: WorldFactory; lines(): readonly { readonly [field: string]: unknown }[] }>,
 ): void {
   describe(`Logger: ${name}`, () => {
     test("a line has its level, message and fields, and the fields of its parent loggers", async () => {
-      const { making, lines } = await make();
+      const { worlds, lines } = await make();
       try {
-        const { logger } = await making.world();
+        const { logger } = await worlds.world();
         const inner = logger.with({ partition: "a-0" }).with({ epoch: 3 });
         logger.debug({}, "one");
         inner.info({ isr: [1, 2] }, "two");
@@ -26,28 +26,28 @@ export function describeLogger(
           { level: "error", msg: "four", big: "1152921504606846976" },
         ]);
       } finally {
-        await making.end();
+        await worlds.end();
       }
     });
 
     test("an error is written with its properties and its cause", async () => {
-      const { making, lines } = await make();
+      const { worlds, lines } = await make();
       try {
-        const { logger } = await making.world();
+        const { logger } = await worlds.world();
         const cause = Object.assign(new Error("no space"), { code: "ENOSPC" });
         logger.error({ cause: new Error("append failed", { cause }) }, "stopping");
         expect(lines()[0]).toMatchObject({
           cause: { name: "Error", message: "append failed", cause: { message: "no space", code: "ENOSPC" } },
         });
       } finally {
-        await making.end();
+        await worlds.end();
       }
     });
 
     test("a halted World logs nothing more", async () => {
-      const { making, lines } = await make();
+      const { worlds, lines } = await make();
       try {
-        const { logger, halt } = await making.world();
+        const { logger, halt } = await worlds.world();
         const inner = logger.with({});
         halt("test");
         const count = lines().length;
@@ -55,7 +55,7 @@ export function describeLogger(
           expect(act).toThrow(Halted);
         expect(lines().length).toBe(count);
       } finally {
-        await making.end();
+        await worlds.end();
       }
     });
   });

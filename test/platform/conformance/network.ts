@@ -7,7 +7,7 @@ import {
 } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { Halted } from "../../../src/platform/world/halt-guard.js";
-import { expectNeverSettled, faultOf, later, type MakeMaking, until, within } from "./world-factory.js";
+import { expectNeverSettled, faultOf, later, type MakeWorldFactory, until, within } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 
@@ -56,11 +56,11 @@ function pattern(length: number): Buffer {
   return bytes;
 }
 
-export function describeNetwork(name: string, make: MakeMaking): void {
+export function describeNetwork(name: string, make: MakeWorldFactory): void {
   describe(`Network: ${name}`, () => {
     test("bytes arrive complete and in order in both directions, followed by each side's finish", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         const [there, back] = [pattern(3_000_000), pattern(100_001)];
         for (let at = 0; at < there.length; at += 70_000) {
@@ -81,8 +81,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("both sides know each other's addresses", () =>
-      within(make, async (making) => {
-        const { listener, near, far } = await pairOf(await making.world());
+      within(make, async (worlds) => {
+        const { listener, near, far } = await pairOf(await worlds.world());
         expect(listener.port).toBeGreaterThan(0);
         expect(near.connection.remote).toEqual({ host: HOST, port: listener.port });
         expect(far.connection.local).toEqual(near.connection.remote);
@@ -90,8 +90,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("written buffers are borrowed, and each is released exactly once, in order", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         const released: number[] = [];
         for (let i = 0; i < 50; i++) near.connection.write([Buffer.from([i])], () => released.push(i));
@@ -105,8 +105,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("a paused receiver causes backpressure on the sender, and drain lets the sender resume", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         far.connection.pause();
         await world.clock.sleep(5);
@@ -129,8 +129,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("destroy ends the connection for the peer, releases borrowed buffers, and discards later writes", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         let released = 0;
         near.connection.write([pattern(100)], () => released++);
@@ -149,8 +149,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("writing to a connection that the peer has dropped causes a reset", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         far.connection.destroy();
         await Promise.race([near.finish.promise, near.end.promise]);
@@ -162,8 +162,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("a chunk is overwritten after its callback, so a receiver that keeps it must copy it", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { near, far } = await pairOf(world);
         let seen = 0;
         far.connection.onData((chunk) => {
@@ -175,8 +175,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("nothing is delivered until the event loop turn that hands over the connection has ended", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const listener = await world.network.listen({ host: HOST, port: 0 }, (connection) => {
           connection.write([Buffer.from("greeting")]);
           connection.finish();
@@ -189,8 +189,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("a closed listener refuses new connections, keeps existing ones, and frees its port", () =>
-      within(make, async (making) => {
-        const world = await making.world();
+      within(make, async (worlds) => {
+        const world = await worlds.world();
         const { listener, near, far } = await pairOf(world);
         await listener.close();
         const fault = await faultOf(world.network.connect({ host: HOST, port: listener.port, timeoutMs: 5000 }));
@@ -202,8 +202,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("a port has one listener", () =>
-      within(make, async (making) => {
-        const [one, two] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [one, two] = [await worlds.world(), await worlds.world()];
         const { port } = await one.network.listen({ host: HOST, port: 0 }, () => undefined);
         expect(await faultOf(two.network.listen({ host: HOST, port }, () => undefined))).toMatchObject({
           code: "address-in-use",
@@ -211,8 +211,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("connecting to an unknown name fails as unresolved", () =>
-      within(make, async (making) => {
-        const { network } = await making.world();
+      within(make, async (worlds) => {
+        const { network } = await worlds.world();
         const fault = await faultOf(
           network.connect({ host: "name-that-does-not-exist.invalid", port: 9, timeoutMs: 2000 }),
         );
@@ -221,8 +221,8 @@ export function describeNetwork(name: string, make: MakeMaking): void {
       }));
 
     test("after halt connections are gone, nothing is delivered or settles, and synchronous calls throw", () =>
-      within(make, async (making) => {
-        const [dead, living] = [await making.world(), await making.world()];
+      within(make, async (worlds) => {
+        const [dead, living] = [await worlds.world(), await worlds.world()];
         const { listener, near, far } = await pairOf(dead, living);
         let released = 0;
         far.connection.write([pattern(10)], () => released++);

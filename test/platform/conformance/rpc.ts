@@ -5,7 +5,7 @@ import { Halted } from "../../../src/platform/world/halt-guard.js";
 import { later, until } from "./world-factory.js";
 
 /** Two Worlds: the server listens at `address`, and the client opens streams to it. */
-export interface RpcMaking {
+export interface RpcWorlds {
   readonly server: World;
   readonly client: World;
   readonly address: RpcAddress;
@@ -43,17 +43,17 @@ class Ear {
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-function serving(making: RpcMaking, method = METHOD): Promise<Ear> {
+function serving(worlds: RpcWorlds, method = METHOD): Promise<Ear> {
   const accepted = later<Ear>();
-  making.server.rpc.serve(method, (stream) => accepted.resolve(new Ear(stream)));
+  worlds.server.rpc.serve(method, (stream) => accepted.resolve(new Ear(stream)));
   return accepted.promise;
 }
 
-async function pairOf(making: RpcMaking): Promise<{ readonly near: Ear; readonly far: Ear }> {
-  const accepted = serving(making);
-  const near = await reached(making, METHOD, accepted);
+async function pairOf(worlds: RpcWorlds): Promise<{ readonly near: Ear; readonly far: Ear }> {
+  const accepted = serving(worlds);
+  const near = await reached(worlds, METHOD, accepted);
   const far = await accepted;
-  await until(making.client, () => far.heard.length === 1);
+  await until(worlds.client, () => far.heard.length === 1);
   return { near, far };
 }
 
@@ -61,36 +61,36 @@ async function pairOf(making: RpcMaking): Promise<{ readonly near: Ear; readonly
  * Retries until a stream reaches the server. A method that another thread serves becomes known after a short delay, and
  * is unreachable until then.
  */
-async function reached(making: RpcMaking, method: string, accepted: Promise<unknown>): Promise<Ear> {
+async function reached(worlds: RpcWorlds, method: string, accepted: Promise<unknown>): Promise<Ear> {
   for (let tries = 0; tries < 1_000; tries++) {
-    const near = new Ear(making.client.rpc.open(making.address, method));
+    const near = new Ear(worlds.client.rpc.open(worlds.address, method));
     near.stream.send(bytes("hello"));
     if ((await Promise.race([accepted, near.end.promise])) !== "unreachable") return near;
-    await making.client.clock.sleep(1);
+    await worlds.client.clock.sleep(1);
   }
   throw new Error(`nobody serves ${method}`);
 }
 
-export function describeRpc(name: string, make: () => Promise<RpcMaking>): void {
-  const within = async (work: (making: RpcMaking) => Promise<void>) => {
-    const making = await make();
+export function describeRpc(name: string, make: () => Promise<RpcWorlds>): void {
+  const within = async (work: (worlds: RpcWorlds) => Promise<void>) => {
+    const worlds = await make();
     try {
-      await making.run(() => work(making));
+      await worlds.run(() => work(worlds));
     } finally {
-      await making.end();
+      await worlds.end();
     }
   };
 
   describe(`Rpc: ${name}`, () => {
     test("messages keep their boundaries and order in both directions, including empty and large ones", () =>
-      within(async (making) => {
-        const { near, far } = await pairOf(making);
+      within(async (worlds) => {
+        const { near, far } = await pairOf(worlds);
         const large = new Uint8Array(3_000_000).map((_, i) => i % 251);
         for (let i = 0; i < 500; i++) near.stream.send(bytes(`there ${i}`));
         near.stream.send(new Uint8Array(0));
         near.stream.send(large);
         for (let i = 0; i < 500; i++) far.stream.send(bytes(`back ${i}`));
-        await until(making.client, () => far.heard.length === 503 && near.heard.length === 500);
+        await until(worlds.client, () => far.heard.length === 503 && near.heard.length === 500);
         expect(far.lines.slice(1, 501)).toEqual(Array.from({ length: 500 }, (_, i) => `there ${i}`));
         expect(far.heard[501]?.length).toBe(0);
         expect(Buffer.from(far.heard[502] ?? []).equals(large)).toBe(true);
@@ -98,26 +98,26 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
       }));
 
     test("each side knows the other's address", () =>
-      within(async (making) => {
-        const { near, far } = await pairOf(making);
-        expect(near.stream.remote).toEqual(making.address);
-        expect(far.stream.remote.host).toBe(making.clientHost ?? making.address.host);
+      within(async (worlds) => {
+        const { near, far } = await pairOf(worlds);
+        expect(near.stream.remote).toEqual(worlds.address);
+        expect(far.stream.remote.host).toBe(worlds.clientHost ?? worlds.address.host);
       }));
 
     test("streams of several methods and several streams of one method do not mix", () =>
-      within(async (making) => {
-        const { server, client } = making;
+      within(async (worlds) => {
+        const { server, client } = worlds;
         for (const method of ["a.A/X", "b.B/Y"]) {
           const served = later();
           server.rpc.serve(method, (stream) => {
             served.resolve();
             stream.onMessage((message) => stream.send(bytes(`${method} ${new TextDecoder().decode(message)}`)));
           });
-          (await reached(making, method, served.promise)).stream.close();
+          (await reached(worlds, method, served.promise)).stream.close();
         }
         const streams = Array.from(
           { length: 10 },
-          (_, i) => new Ear(client.rpc.open(making.address, i % 2 === 0 ? "a.A/X" : "b.B/Y")),
+          (_, i) => new Ear(client.rpc.open(worlds.address, i % 2 === 0 ? "a.A/X" : "b.B/Y")),
         );
         streams.forEach((ear, i) => ear.stream.send(bytes(String(i))));
         await until(client, () => streams.every((ear) => ear.heard.length === 1));
@@ -127,12 +127,12 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
       }));
 
     test("the receiver owns its copy of a message, and the sender's buffer stays usable", () =>
-      within(async (making) => {
-        const { near, far } = await pairOf(making);
+      within(async (worlds) => {
+        const { near, far } = await pairOf(worlds);
         const message = bytes("shared?");
         near.stream.send(message);
         near.stream.send(message.subarray(0, 6));
-        await until(making.client, () => far.heard.length === 3);
+        await until(worlds.client, () => far.heard.length === 3);
         far.heard[1]?.fill(0);
         expect(new TextDecoder().decode(message)).toBe("shared?");
         expect(far.lines[2]).toBe("shared");
@@ -140,8 +140,8 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
 
     for (const who of ["opener", "server"] as const) {
       test(`close by the ${who} delivers what was queued, then both sides see "closed" once`, () =>
-        within(async (making) => {
-          const { near, far } = await pairOf(making);
+        within(async (worlds) => {
+          const { near, far } = await pairOf(worlds);
           const [closer, other] = who === "opener" ? [near, far] : [far, near];
           const before = other.heard.length;
           for (let i = 0; i < 200; i++) closer.stream.send(new Uint8Array(5000).fill(i));
@@ -154,14 +154,14 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
           expect(other.heard.length - before).toBe(200);
           other.stream.send(bytes("into nothing"));
           other.stream.close();
-          await making.client.clock.sleep(20);
+          await worlds.client.clock.sleep(20);
           expect([closer.ends, other.ends, closer.afterEnd, other.afterEnd]).toEqual([1, 1, 0, 0]);
         }));
     }
 
     test("a sender that is faster than the transport gets backpressure, and drain lets it resume", () =>
-      within(async (making) => {
-        const { near, far } = await pairOf(making);
+      within(async (worlds) => {
+        const { near, far } = await pairOf(worlds);
         let drained = 0;
         near.stream.onDrain(() => drained++);
         const message = new Uint8Array(200_000);
@@ -172,24 +172,24 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
         }
         expect(sent).toBeLessThan(1000);
         expect(near.stream.queuedBytes()).toBeGreaterThan(0);
-        await until(making.client, () => far.heard.length === sent + 1 && near.stream.queuedBytes() === 0);
+        await until(worlds.client, () => far.heard.length === sent + 1 && near.stream.queuedBytes() === 0);
         expect(drained).toBe(1);
       }));
 
     test("a method that is not served there ends as unreachable, and can be opened once it is", () =>
-      within(async (making) => {
-        const early = new Ear(making.client.rpc.open(making.address, METHOD));
+      within(async (worlds) => {
+        const early = new Ear(worlds.client.rpc.open(worlds.address, METHOD));
         early.stream.send(bytes("anybody?"));
         expect(early.ends).toBe(0); // The end is reported asynchronously, so that callbacks can be registered first.
         expect(await early.end.promise).toBe("unreachable");
-        await pairOf(making);
+        await pairOf(worlds);
       }));
 
     test("every attempt to reach an address without a listener is refused immediately", () =>
-      within(async (making) => {
-        if (making.nobody === null) return;
+      within(async (worlds) => {
+        if (worlds.nobody === null) return;
         for (let i = 0; i < 3; i++) {
-          const ear = new Ear(making.client.rpc.open(making.nobody, METHOD));
+          const ear = new Ear(worlds.client.rpc.open(worlds.nobody, METHOD));
           ear.stream.send(bytes("x"));
           expect(await ear.end.promise).toBe("refused");
           expect(ear.heard).toEqual([]);
@@ -198,11 +198,11 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
 
     for (const who of ["server", "client"] as const) {
       test(`when the ${who} halts, the other side sees a reset and the halted side sees nothing more`, () =>
-        within(async (making) => {
-          const { near, far } = await pairOf(making);
+        within(async (worlds) => {
+          const { near, far } = await pairOf(worlds);
           const [dead, living] = who === "server" ? [far, near] : [near, far];
           const [deadWorld, livingWorld] =
-            who === "server" ? [making.server, making.client] : [making.client, making.server];
+            who === "server" ? [worlds.server, worlds.client] : [worlds.client, worlds.server];
           const heard = dead.heard.length;
           living.stream.send(bytes("on its way"));
           deadWorld.halt("test");
@@ -211,10 +211,10 @@ export function describeRpc(name: string, make: () => Promise<RpcMaking>): void 
           expect([dead.ends, dead.heard.length, living.ends]).toEqual([0, heard, 1]);
           expect(() => dead.stream.send(bytes("x"))).toThrow(Halted);
           expect(() => dead.stream.close()).toThrow(Halted);
-          expect(() => deadWorld.rpc.open(making.address, METHOD)).toThrow(Halted);
+          expect(() => deadWorld.rpc.open(worlds.address, METHOD)).toThrow(Halted);
           expect(() => deadWorld.rpc.serve("x.X/Y", () => undefined)).toThrow(Halted);
           if (who === "server") {
-            const again = new Ear(making.client.rpc.open(making.address, METHOD));
+            const again = new Ear(worlds.client.rpc.open(worlds.address, METHOD));
             expect(["unreachable", "refused", "reset"]).toContain(await again.end.promise);
           }
         }));

@@ -5,7 +5,7 @@
 import { expect } from "vitest";
 import type { World } from "../../../src/platform/world/world.js";
 
-export interface Making {
+export interface WorldFactory {
   /** A new World. Worlds with the same `disk` name share their files, as a node and its next incarnation do. */
   world(options?: { readonly disk?: string }): Promise<World>;
   /** Runs until `work` settles. A simulator advances its time here. */
@@ -14,15 +14,15 @@ export interface Making {
   end(): Promise<void>;
 }
 
-export type MakeMaking = () => Promise<Making>;
+export type MakeWorldFactory = () => Promise<WorldFactory>;
 
 /** Runs `work` with a fresh implementation, and cleans up afterwards. */
-export async function within(make: MakeMaking, work: (making: Making) => Promise<void>): Promise<void> {
-  const making = await make();
+export async function within(make: MakeWorldFactory, work: (worlds: WorldFactory) => Promise<void>): Promise<void> {
+  const worlds = await make();
   try {
-    await making.run(() => work(making));
+    await worlds.run(() => work(worlds));
   } finally {
-    await making.end();
+    await worlds.end();
   }
 }
 

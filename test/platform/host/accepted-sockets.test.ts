@@ -9,7 +9,7 @@ import { ACCEPTS_PER_TURN } from "../../../src/platform/host/network/pending-acc
 import { socketCalls } from "../../../src/platform/host/network/socket-syscalls.js";
 import type { Connection, ListenOptions, SocketBuffers } from "../../../src/platform/world/network.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const authority = Authority.create();
 const material = { own: authority.issue(), authorities: null };
@@ -26,9 +26,9 @@ const autotunedMaxBytes = () => Number(readFileSync("/proc/sys/net/ipv4/tcp_rmem
 const distant = (autotuned: number) => ({ ...BUFFERS, distantFromMs: 0.001, spareBytes: { autotuned, enlarged: 0 } });
 
 async function listen(options: Partial<ListenOptions>, onConnection: (connection: Connection) => void) {
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  const { network } = await making.world();
+  const worlds = await hostWorldFactory();
+  onTestFinished(() => worlds.end());
+  const { network } = await worlds.world();
   return network.listen({ host: "127.0.0.1", port: 0, ...options }, onConnection);
 }
 

@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from "vitest";
 import { describeClock } from "../conformance/clock.js";
-import { hostMaking, makeHost } from "./world-factory.js";
+import { hostWorldFactory, makeHost } from "./world-factory.js";
 
 describeClock("Node", makeHost);
 
 test("timers that are due together fire in one turn of the event loop", async () => {
-  const host = await hostMaking();
+  const host = await hostWorldFactory();
   onTestFinished(() => host.end());
   const { clock } = await host.world({});
   let turn = 0;

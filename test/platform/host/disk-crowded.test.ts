@@ -4,15 +4,15 @@
  */
 import * as fs from "node:fs";
 import { expect, test, vi } from "vitest";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 test("files are synced while directories cannot be opened", async () => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   const refusal = vi
     .spyOn(fs.promises, "readdir")
     .mockRejectedValue(Object.assign(new Error("EMFILE"), { code: "EMFILE" }));
   try {
-    const { disk } = await making.world();
+    const { disk } = await worlds.world();
     let listed = 0;
     const lists = Array.from({ length: 32 }, () => disk.list(".").then(() => listed++));
     await vi.waitFor(() => expect(refusal.mock.calls.length).toBeGreaterThanOrEqual(32));
@@ -24,6 +24,6 @@ test("files are synced while directories cannot be opened", async () => {
     await Promise.all(lists);
   } finally {
     refusal.mockRestore();
-    await making.end();
+    await worlds.end();
   }
 });

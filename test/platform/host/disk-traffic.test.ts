@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { DiskFailureGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
 import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
 import type { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {
   const traffic = new IoScheduler({ halted: false, check: () => undefined } as unknown as HostLifetime, "raft");
@@ -17,13 +17,13 @@ test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while o
 });
 
 test("one of several log directories uses sendfile too", async () => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   try {
-    const world = await making.world({ disk: "d" });
+    const world = await worlds.world({ disk: "d" });
     const guarded = new DiskFailureGuard(world, ".", 2, () => undefined).world;
     const files = [world, guarded].map(({ disk }) => disk.open("segment", { create: true }));
     expect(files.map((file) => file.region?.(0, 10)?.length)).toEqual([10, 10]);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });

@@ -3,17 +3,17 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { expect, test } from "vitest";
 import { describeDisk } from "../conformance/disk.js";
-import { hostMaking, makeHost } from "./world-factory.js";
+import { hostWorldFactory, makeHost } from "./world-factory.js";
 
 describeDisk("Node, data", makeHost);
-describeDisk("Node, raft", () => hostMaking({ syncClass: "raft" }));
+describeDisk("Node, raft", () => hostWorldFactory({ syncClass: "raft" }));
 
 test("a disk counts as stalled while pending calls get no response, and any response resets that time", async () => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   try {
-    const { disk } = await making.world({ disk: "d" });
+    const { disk } = await worlds.world({ disk: "d" });
     expect(disk.silentMs).toBe(0);
-    const pipe = path.join(making.root, "d", "pipe");
+    const pipe = path.join(worlds.root, "d", "pipe");
     execFileSync("mkfifo", [pipe]);
     const owed = disk.readFile("pipe"); // The read blocks until the pipe is written to.
     while (disk.silentMs < 50) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -25,6 +25,6 @@ test("a disk counts as stalled while pending calls get no response, and any resp
     await owed;
     expect(disk.silentMs).toBe(0);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });

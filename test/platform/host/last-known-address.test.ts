@@ -12,7 +12,7 @@ import { DnsCache } from "../../../src/platform/world/dns-cache.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
 import { faultOf } from "../conformance/world-factory.js";
-import { hostMaking, type HostMaking } from "./world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "./world-factory.js";
 
 vi.mock("../../../src/platform/host/real-timers.js", async (original) => ({
   ...(await original<object>()),
@@ -44,7 +44,7 @@ const METHOD = "t.T/Who";
 let says: readonly LookupAddress[] | null = null;
 let delayMs = 0;
 let names: NameResolver;
-let making: HostMaking;
+let worlds: HostWorldFactory;
 const ends: (() => void)[] = [];
 
 beforeEach(async () => {
@@ -54,12 +54,12 @@ beforeEach(async () => {
     if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
     return says ?? new Promise(() => undefined);
   });
-  making = await hostMaking({ network: { names } });
+  worlds = await hostWorldFactory({ network: { names } });
 });
 
 afterEach(async () => {
   for (const end of ends.splice(0)) end();
-  await making.end();
+  await worlds.end();
 });
 
 /** Starts a simulated pod, which responds to streams with its own address. */
@@ -92,7 +92,7 @@ async function dialler(): Promise<(port: number) => Promise<string>> {
 
 testWithPods("a node that was found once is dialled within moments while no name server answers", async () => {
   const { port } = await pod(OLD);
-  const { network } = await making.world();
+  const { network } = await worlds.world();
   const who = await dialler();
   const dial = async () => {
     const connection = await network.connect({ host: "pod", port, timeoutMs: 1_000 });
@@ -110,7 +110,7 @@ testWithPods("a node that was found once is dialled within moments while no name
 
 testWithPods("a node that was never dialled is found, too, if its name was prepared", async () => {
   const { port } = await pod(OLD);
-  const { network } = await making.world();
+  const { network } = await worlds.world();
   network.prepare(["pod", "127.0.0.1", ""]);
   await expect.poll(() => names.known.of("pod")).toEqual([OLD]);
   says = null;
@@ -122,7 +122,7 @@ testWithPods(
   "a node that has moved is found where its name leads now, though its old address refuses, or another node answers there",
   async () => {
     const { port } = await pod(NEW);
-    const { network } = await making.world();
+    const { network } = await worlds.world();
     const who = await dialler();
     await names.resolve("pod");
     says = [NEW];
@@ -223,7 +223,7 @@ test.each([
 test("a refused connection is reported promptly while no name server responds", async () => {
   await names.resolve("pod");
   says = null;
-  const { network } = await making.world();
+  const { network } = await worlds.world();
   stopLongTimers();
   expect(await faultOf(network.connect({ host: "pod", port: 1, timeoutMs: 2_000 }))).toMatchObject({ code: "refused" });
 });

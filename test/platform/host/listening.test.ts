@@ -5,7 +5,7 @@ import { addressesOf } from "../../../src/platform/host/network/listener-bind-ad
 import { serveHttp } from "../../../src/platform/host/http/metrics-health-server.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { addressText } from "../../../src/platform/world/host-port-format.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const IPV6 = Object.values(os.networkInterfaces()).some(
   (one) => one?.some(({ address }) => address === "::1") === true,
@@ -43,7 +43,7 @@ test("a node advertises its name with the port that it was assigned", async () =
 });
 
 test.each(LISTENERS)("a listener at '%s' answers at %j", async (host, answering) => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   const server = await RpcHub.start({ listen: { host, port: 0 } });
   const dialler = await RpcHub.start({ listen: null });
   const http = await serveHttp({
@@ -52,7 +52,7 @@ test.each(LISTENERS)("a listener at '%s' answers at %j", async (host, answering)
     routes: { "/live": () => ({ status: 200, contentType: "text/plain", body: "live" }) },
   });
   try {
-    const [here, there] = [await making.world({ rpc: server }), await making.world({ rpc: dialler })];
+    const [here, there] = [await worlds.world({ rpc: server }), await worlds.world({ rpc: dialler })];
     here.rpc.serve("t.T/Echo", (stream) => stream.onMessage((message) => stream.send(message)));
     const listener = await here.network.listen({ host, port: 0 }, (connection) => connection.finish());
     for (const address of LOOPBACK) {
@@ -81,15 +81,15 @@ test.each(LISTENERS)("a listener at '%s' answers at %j", async (host, answering)
     ).rejects.toMatchObject({ code: "refused" });
   } finally {
     await http.close();
-    await making.end();
+    await worlds.end();
     server.close();
     dialler.close();
   }
 });
 
 test.runIf(IPV6)("listening on localhost binds both of its addresses or neither", async () => {
-  const making = await hostMaking();
-  const { network } = await making.world();
+  const worlds = await hostWorldFactory();
+  const { network } = await worlds.world();
   const taken = await network.listen({ host: "::1", port: 0 }, () => undefined);
   try {
     await expect(network.listen({ host: "localhost", port: taken.port }, () => undefined)).rejects.toMatchObject({
@@ -101,6 +101,6 @@ test.runIf(IPV6)("listening on localhost binds both of its addresses or neither"
     // The failed attempts have released the IPv4 address.
     await (await network.listen({ host: "127.0.0.1", port: taken.port }, () => undefined)).close();
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });

@@ -1,7 +1,7 @@
 import { describeLogger } from "../conformance/logger.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 describeLogger("Node, pino", async () => {
-  const making = await hostMaking();
-  return { making, lines: () => making.lines.map((line) => JSON.parse(line) as { readonly [field: string]: unknown }) };
+  const worlds = await hostWorldFactory();
+  return { worlds, lines: () => worlds.lines.map((line) => JSON.parse(line) as { readonly [field: string]: unknown }) };
 });

@@ -10,7 +10,7 @@ import { NoSuchName } from "../../../src/platform/world/network.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { NO_HANDLERS } from "../../../src/platform/world/carrier-rpc.js";
 import { faultOf } from "../conformance/world-factory.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const HERE: LookupAddress = { address: "127.0.0.1", family: 4 };
 
@@ -93,11 +93,11 @@ test("sockets and streams resolve at each connect; a hanging name costs one look
     there: [HERE],
     lost: Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" }),
   });
-  const making = await hostMaking({ network: { names } });
+  const worlds = await hostWorldFactory({ network: { names } });
   const server = await RpcHub.start({ listen: { host: "127.0.0.1", port: 0 } });
   const hub = await RpcHub.start({ listen: null, names });
   try {
-    const { network } = await making.world();
+    const { network } = await worlds.world();
     const listener = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => connection.finish());
     const dial = (host: string, timeoutMs = 5_000) => network.connect({ host, port: listener.port, timeoutMs });
     const sockets = Array.from({ length: 20 }, () => faultOf(dial("hangs", 50)));
@@ -121,7 +121,7 @@ test("sockets and streams resolve at each connect; a hanging name costs one look
     (await again).destroy();
     expect(count("hangs")).toBe(2);
   } finally {
-    await making.end();
+    await worlds.end();
     hub.close();
     server.close();
   }

@@ -4,23 +4,23 @@ import { expect, test, vi } from "vitest";
 import { describeNetwork } from "../conformance/network.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
 import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptor-budget.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 /** No name server is queried. */
 const names = new NameResolver((name) =>
   Promise.reject(Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: "ENOTFOUND" })),
 );
 
-describeNetwork("Node", () => hostMaking({ network: { names } }));
+describeNetwork("Node", () => hostWorldFactory({ network: { names } }));
 
 /** On Windows, sockets do not use file descriptors. */
 const testOnUnix = test.skipIf(process.platform === "win32");
 
 testOnUnix("the last descriptors are not for clients, who are refused, and people are told once", async () => {
   // This process already has more files open than this limit.
-  const making = await hostMaking({ network: { openFilesMax: 8 } });
+  const worlds = await hostWorldFactory({ network: { openFilesMax: 8 } });
   try {
-    const { network } = await making.world();
+    const { network } = await worlds.world();
     let accepted = 0;
     const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, () => accepted++);
     for (let i = 0; i < 3; i++) {
@@ -28,21 +28,21 @@ testOnUnix("the last descriptors are not for clients, who are refused, and peopl
       (await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 })).onFinish(closed);
       await vi.waitFor(() => expect(closed).toHaveBeenCalled());
     }
-    expect([accepted, making.lines.filter((line) => line.includes("rejecting connections")).length]).toEqual([0, 1]);
-    expect(making.lines.join()).toContain("ulimit -n");
+    expect([accepted, worlds.lines.filter((line) => line.includes("rejecting connections")).length]).toEqual([0, 1]);
+    expect(worlds.lines.join()).toContain("ulimit -n");
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
 testOnUnix("files that can be opened again give way to a client", async () => {
   const next = nextDescriptor();
-  const making = await hostMaking({
+  const worlds = await hostWorldFactory({
     network: { openFilesMax: next + 60, giveWay: () => files.splice(0).forEach(fs.closeSync) },
   }); // Of these 60 descriptors, 32 are for files and 28 for clients.
   const files = Array.from({ length: 50 }, () => fs.openSync(os.devNull, "r"));
   try {
-    const { network } = await making.world();
+    const { network } = await worlds.world();
     const onConnection = vi.fn();
     const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, onConnection);
     await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
@@ -50,6 +50,6 @@ testOnUnix("files that can be opened again give way to a client", async () => {
     expect(files).toEqual([]);
   } finally {
     files.splice(0).forEach(fs.closeSync);
-    await making.end();
+    await worlds.end();
   }
 });

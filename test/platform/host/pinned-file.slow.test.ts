@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { canSendFiles } from "../../../src/platform/host/network/zero-copy-sendfile.js";
 import type { Disk } from "../../../src/platform/world/disk.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const CONTENT = Buffer.alloc(8192, "x");
 const isSupported = canSendFiles() && [0xef53, 0x58465342].includes(fs.statfsSync(tmpdir()).type); // ext4, XFS
@@ -12,13 +12,13 @@ const isSupported = canSendFiles() && [0xef53, 0x58465342].includes(fs.statfsSyn
 const outcome = (hasShrunk: boolean) => (isSupported ? hasShrunk : undefined);
 
 describe("a pinned file", () => {
-  let making: Awaited<ReturnType<typeof hostMaking>>;
+  let worlds: Awaited<ReturnType<typeof hostWorldFactory>>;
   let disk: Disk;
   let path: string;
-  afterEach(() => making.end());
+  afterEach(() => worlds.end());
   beforeEach(async () => {
-    making = await hostMaking();
-    ({ disk } = await making.world({ disk: "d" }));
+    worlds = await hostWorldFactory();
+    ({ disk } = await worlds.world({ disk: "d" }));
     const file = disk.open("a", { create: true });
     file.writeAt(0, [CONTENT]);
     file.close();

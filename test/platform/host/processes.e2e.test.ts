@@ -8,7 +8,7 @@ import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { later } from "../conformance/world-factory.js";
 import { type Built, buildHost } from "./built.js";
-import { hostMaking, type HostMaking } from "./world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "./world-factory.js";
 
 let built: Built;
 const children: ChildProcess[] = [];
@@ -38,12 +38,12 @@ async function kill(child: ChildProcess, signal: "SIGKILL" | "SIGSTOP"): Promise
   if (signal === "SIGKILL") await once(child, "exit");
 }
 
-async function within(work: (making: HostMaking) => Promise<void>): Promise<void> {
-  const making = await hostMaking();
+async function within(work: (worlds: HostWorldFactory) => Promise<void>): Promise<void> {
+  const worlds = await hostWorldFactory();
   try {
-    await work(making);
+    await work(worlds);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 }
 
@@ -59,13 +59,13 @@ const { openLog } = require("./host/logging/logger.js");
 `;
 
 test("a lock outlives a frozen holder, and not one that was killed", () =>
-  within(async (making) => {
-    const world = await making.world({ disk: "d" });
+  within(async (worlds) => {
+    const world = await worlds.world({ disk: "d" });
     const script = built.script(
       "lock.cjs",
       worldScript(`console.log((await world.disk.lock("lock")) === null ? "refused" : "held");`),
     );
-    const folder = path.join(making.root, "d");
+    const folder = path.join(worlds.root, "d");
     const first = await start(script, folder);
     expect(first.said).toBe("held");
     expect(await world.disk.lock("lock")).toBeNull();
@@ -82,10 +82,10 @@ test("a lock outlives a frozen holder, and not one that was killed", () =>
   }));
 
 test("the socket file alone enforces the lock across network namespaces", async () => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   try {
-    const world = await making.world({ disk: "d" });
-    const folder = path.join(making.root, "d");
+    const world = await worlds.world({ disk: "d" });
+    const folder = path.join(worlds.root, "d");
     // Bound at the path only, as a holder in another container's network namespace appears from here.
     const script = built.script(
       "path-lock.cjs",
@@ -97,22 +97,22 @@ test("the socket file alone enforces the lock across network namespaces", async 
     const taken = await Promise.all(Array.from({ length: 4 }, () => world.disk.lock("lock")));
     expect(taken.filter((lock) => lock !== null).length).toBe(1);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
 test("a regular file named .lock does not count as a held lock", () =>
-  within(async (making) => {
-    const world = await making.world({ disk: "d" });
-    fs.writeFileSync(path.join(making.root, "d", ".lock"), ""); // Kafka leaves this file behind
+  within(async (worlds) => {
+    const world = await worlds.world({ disk: "d" });
+    fs.writeFileSync(path.join(worlds.root, "d", ".lock"), ""); // Kafka leaves this file behind
     expect(await world.disk.lock(".lock")).not.toBeNull();
   }));
 
 test("a killed process resets its streams and refuses connections, and its successor is reachable", () =>
-  within(async (making) => {
+  within(async (worlds) => {
     const hub = await RpcHub.start({ listen: null });
     try {
-      const world = await making.world({ rpc: hub });
+      const world = await worlds.world({ rpc: hub });
       const script = built.script(
         "serve.cjs",
         worldScript(`
@@ -120,7 +120,7 @@ test("a killed process resets its streams and refuses connections, and its succe
         console.log(hub.port);
       `),
       );
-      const first = await start(script, making.root);
+      const first = await start(script, worlds.root);
       const to = { host: "127.0.0.1", port: Number(first.said) };
       const open = () => {
         const stream = world.rpc.open(to, "t.T/Echo");
@@ -135,7 +135,7 @@ test("a killed process resets its streams and refuses connections, and its succe
       await kill(first.child, "SIGKILL");
       expect(await Promise.all([one.end, two.end])).toEqual(["reset", "reset"]);
       for (let i = 0; i < 3; i++) expect(await open().end).toBe("refused");
-      const second = await start(script, making.root, String(to.port));
+      const second = await start(script, worlds.root, String(to.port));
       expect(second.said).toBe(String(to.port));
       const three = open();
       await three.heard;
@@ -147,10 +147,10 @@ test("a killed process resets its streams and refuses connections, and its succe
   }));
 
 test("streams opened by a killed client process are reset", () =>
-  within(async (making) => {
+  within(async (worlds) => {
     const hub = await RpcHub.start({ listen: { host: "127.0.0.1", port: 0 } });
     try {
-      const world = await making.world({ rpc: hub });
+      const world = await worlds.world({ rpc: hub });
       const end = later<RpcEnd>();
       world.rpc.serve("t.T/Echo", (stream) => {
         stream.onMessage((message) => stream.send(message));
@@ -164,7 +164,7 @@ test("streams opened by a killed client process are reset", () =>
         stream.send(new Uint8Array(3));
       `),
       );
-      const { child } = await start(script, making.root);
+      const { child } = await start(script, worlds.root);
       await kill(child, "SIGKILL");
       expect(await end.promise).toBe("reset");
     } finally {
@@ -173,8 +173,8 @@ test("streams opened by a killed client process are reset", () =>
   }));
 
 test("a killed process's connection ends, and its port refuses new connections", () =>
-  within(async (making) => {
-    const world = await making.world();
+  within(async (worlds) => {
+    const world = await worlds.world();
     const script = built.script(
       "listen.cjs",
       worldScript(`
@@ -182,7 +182,7 @@ test("a killed process's connection ends, and its port refuses new connections",
       console.log(listener.port);
     `),
     );
-    const { child, said } = await start(script, making.root);
+    const { child, said } = await start(script, worlds.root);
     const connection = await world.network.connect({ host: "127.0.0.1", port: Number(said), timeoutMs: 5000 });
     const gone = later();
     connection.onFinish(gone.resolve);
@@ -195,7 +195,7 @@ test("a killed process's connection ends, and its port refuses new connections",
   }));
 
 test("disk, rpc and network all work on a pool of one, of four and of sixteen threads", () =>
-  within(async (making) => {
+  within(async (worlds) => {
     const script = built.script(
       "pool.cjs",
       worldScript(`
@@ -207,7 +207,7 @@ test("disk, rpc and network all work on a pool of one, of four and of sixteen th
     `),
     );
     for (const threads of ["1", "4", "16"]) {
-      const child = spawn(process.execPath, [script, making.root], {
+      const child = spawn(process.execPath, [script, worlds.root], {
         stdio: ["ignore", "pipe", "inherit"],
         env: { ...process.env, UV_THREADPOOL_SIZE: threads },
       });

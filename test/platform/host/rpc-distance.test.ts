@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { FarRelay } from "./far-relay.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 import { tlsOfNodes } from "./tls-of-nodes.js";
 
 const HOST = "127.0.0.1";
@@ -17,7 +17,7 @@ test.each([
   ["in plain text", null],
   ["over TLS", tlsOfNodes()],
 ])("two MiB pass in either direction without waiting for a round trip, %s", async (_, security) => {
-  const host = await hostMaking();
+  const host = await hostWorldFactory();
   const serving = await RpcHub.start({ listen: { host: HOST, port: 0 }, security });
   const dialling = await RpcHub.start({ listen: null, security });
   const relay = await FarRelay.start({ roundTripMs: 100 }, () => serving.port);

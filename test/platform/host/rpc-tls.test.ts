@@ -8,7 +8,7 @@ import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import type { TlsMaterial } from "../../../src/platform/world/tls-option-types.js";
 import { describeRpc } from "../conformance/rpc.js";
 import { Authority, type Identity, type Wanted } from "../../protocol/security/certificates.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 const METHOD = "kontiki.test.v1.Test/Echo";
@@ -52,7 +52,7 @@ afterEach(async () => {
 
 /** Starts an echo server and returns its port. */
 async function serving(security: RpcSecurity | null): Promise<number> {
-  const host = await hostMaking();
+  const host = await hostWorldFactory();
   const hub = await RpcHub.start({ listen: { host: HOST, port: 0 }, security });
   ends.push(
     () => hub.close(),
@@ -69,13 +69,13 @@ async function serving(security: RpcSecurity | null): Promise<number> {
 
 /** @returns the reply, or the reason why the stream ended */
 async function greet(port: number, security: RpcSecurity | null, host = HOST): Promise<string | RpcEnd> {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   const hub = await RpcHub.start({ listen: null, security });
   ends.push(
     () => hub.close(),
-    () => making.end(),
+    () => worlds.end(),
   );
-  const stream = (await making.world({ rpc: hub })).rpc.open({ host, port }, METHOD);
+  const stream = (await worlds.world({ rpc: hub })).rpc.open({ host, port }, METHOD);
   stream.onDrain(() => undefined);
   return new Promise((resolve) => {
     stream.onEnd(resolve);
@@ -85,7 +85,7 @@ async function greet(port: number, security: RpcSecurity | null, host = HOST): P
 }
 
 describeRpc("Node, gRPC over TLS between nodes", async () => {
-  const host = await hostMaking();
+  const host = await hostWorldFactory();
   const member = new Member(ours.issue(NODE));
   const hub = await RpcHub.start({ listen: { host: HOST, port: 0 }, security: member.security });
   const other = await RpcHub.start({ listen: null, security: member.security });

@@ -3,8 +3,8 @@ import { MessageChannel } from "node:worker_threads";
 import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { PortCarrier } from "../../../src/platform/host/rpc/port-carrier.js";
-import { describeRpc, type RpcMaking } from "../conformance/rpc.js";
-import { hostMaking } from "./world-factory.js";
+import { describeRpc, type RpcWorlds } from "../conformance/rpc.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const HOST = "127.0.0.1";
 
@@ -21,12 +21,12 @@ async function freePort(): Promise<number> {
   return hub.port;
 }
 
-function making(
+function worlds(
   server: (hub: RpcHub) => Carrier,
   client: ((hub: RpcHub) => Carrier) | "another node",
-): () => Promise<RpcMaking> {
+): () => Promise<RpcWorlds> {
   return async () => {
-    const host = await hostMaking();
+    const host = await hostWorldFactory();
     const hub = await RpcHub.start({ listen: { host: HOST, port: 0 } });
     const other = await RpcHub.start({ listen: null });
     const worlds = {
@@ -49,24 +49,24 @@ function making(
 
 describeRpc(
   "Node, gRPC between nodes",
-  making((hub) => hub, "another node"),
+  worlds((hub) => hub, "another node"),
 );
 describeRpc(
   "Node, within one node",
-  making(
+  worlds(
     (hub) => hub,
     (hub) => hub,
   ),
 );
 describeRpc(
   "Node, opener behind a port",
-  making((hub) => hub, behindPort),
+  worlds((hub) => hub, behindPort),
 );
-describeRpc("Node, server behind a port, opener at another node", making(behindPort, "another node"));
-describeRpc("Node, both behind ports", making(behindPort, behindPort));
+describeRpc("Node, server behind a port, opener at another node", worlds(behindPort, "another node"));
+describeRpc("Node, both behind ports", worlds(behindPort, behindPort));
 
 test("an invalid address is unreachable and throws no exception", async () => {
-  const host = await hostMaking();
+  const host = await hostWorldFactory();
   const hub = await RpcHub.start({ listen: null });
   const stream = (await host.world({ rpc: hub })).rpc.open({ host: "a\nb", port: 9_093 }, "any/method");
   expect(await new Promise((resolve) => stream.onEnd(resolve))).toBe("unreachable");

@@ -12,7 +12,7 @@ import type { DiskFile } from "../../../src/platform/world/disk.js";
 import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { drawsFrom } from "../../broker/log/world.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 const KIB = 1024;
 const nothing = () => undefined;
@@ -47,11 +47,11 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4, 5, 6])(
   "file and buffer bytes arrive in order, however slowly they are read (seed %i)",
   async (seed) => {
     const draw = drawsFrom(seed); // draw(n) returns a number below n
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     try {
-      const { network, disk } = await making.world({ disk: "d" });
+      const { network, disk } = await worlds.world({ disk: "d" });
       const content = Buffer.from(Array.from({ length: 6000 * KIB }, () => 0)).map((_, i) => (i * 31 + (i >> 8)) & 255);
-      fs.writeFileSync(path.join(making.root, "d", "log"), content);
+      fs.writeFileSync(path.join(worlds.root, "d", "log"), content);
       const file = disk.open("log");
       const sent: Uint8Array[] = [];
       let lent = 0;
@@ -90,18 +90,18 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4, 5, 6])(
       expect(Buffer.compare(Buffer.concat(received), Buffer.concat(sent))).toBe(0);
       expect(lent).toBe(0);
     } finally {
-      await making.end();
+      await worlds.end();
     }
   },
 );
 
 test.runIf(process.platform === "linux")("data for a disconnected client never reaches another client", async () => {
   const draw = drawsFrom(7);
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   try {
-    const { network, disk } = await making.world({ disk: "d" });
+    const { network, disk } = await worlds.world({ disk: "d" });
     const files = Array.from({ length: 8 }, (_, i) => {
-      fs.writeFileSync(path.join(making.root, "d", `${i}`), Buffer.alloc(3000 * KIB, i));
+      fs.writeFileSync(path.join(worlds.root, "d", `${i}`), Buffer.alloc(3000 * KIB, i));
       return disk.open(`${i}`);
     });
     const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
@@ -130,17 +130,17 @@ test.runIf(process.platform === "linux")("data for a disconnected client never r
     );
     expect(others).toBe(0);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
 test.runIf(process.platform === "linux")(
   "a paused client holds one TLS record, and pages evicted meanwhile are read by other threads",
   async () => {
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     try {
-      const { network, disk } = await making.world({ disk: "d" });
-      fs.writeFileSync(path.join(making.root, "d", "log"), Buffer.alloc(20_000 * KIB, 5));
+      const { network, disk } = await worlds.world({ disk: "d" });
+      fs.writeFileSync(path.join(worlds.root, "d", "log"), Buffer.alloc(20_000 * KIB, 5));
       const file = disk.open("log");
       const reads = vi.spyOn(file, "read");
       const [log, share] = [logOf(), new MemoryShare("responses", Infinity)];
@@ -163,7 +163,7 @@ test.runIf(process.platform === "linux")(
       expect([received, share.peakBytes, share.usedBytes]).toEqual([20_000 * KIB, 100 * KIB, 0]);
       expect(reads.mock.calls.length).toBeGreaterThan(100);
     } finally {
-      await making.end();
+      await worlds.end();
     }
   },
 );
@@ -171,11 +171,11 @@ test.runIf(process.platform === "linux")(
 test.runIf(process.platform === "linux")(
   "truncating a file closes only the connections that are sending the removed bytes",
   async () => {
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     try {
-      const { network, disk } = await making.world({ disk: "d" });
+      const { network, disk } = await worlds.world({ disk: "d" });
       const files = ["truncated", "other"].map((name) => {
-        fs.writeFileSync(path.join(making.root, "d", name), new Uint8Array(400 * KIB));
+        fs.writeFileSync(path.join(worlds.root, "d", name), new Uint8Array(400 * KIB));
         return disk.open(name);
       });
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
@@ -212,7 +212,7 @@ test.runIf(process.platform === "linux")(
       await new Promise((resolve) => setTimeout(resolve, 50));
       expect(ends).toHaveLength(2);
     } finally {
-      await making.end();
+      await worlds.end();
     }
   },
 );
@@ -221,11 +221,11 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
   "a complete response has the original bytes, even if the file was truncated and rewritten (seed %i)",
   async (seed) => {
     const draw = drawsFrom(seed); // draw(n) returns a number below n
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     const [BEFORE, AFTER, BYTES] = [1, 2, 6000 * KIB];
     try {
-      const { network, disk } = await making.world({ disk: "d" });
-      fs.writeFileSync(path.join(making.root, "d", "log"), Buffer.alloc(BYTES, BEFORE));
+      const { network, disk } = await worlds.world({ disk: "d" });
+      fs.writeFileSync(path.join(worlds.root, "d", "log"), Buffer.alloc(BYTES, BEFORE));
       const file = disk.open("log");
       const log = logOf();
       let answered = 0;
@@ -270,9 +270,9 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
       log.cuts++;
       file.writeAt(to, [Buffer.alloc(BYTES - to, AFTER)]);
       expect(await Promise.all(readers)).toEqual(readers.map(() => false));
-      expect(making.halts).toEqual([]);
+      expect(worlds.halts).toEqual([]);
     } finally {
-      await making.end();
+      await worlds.end();
     }
   },
 );
@@ -280,10 +280,10 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
 test.runIf(process.platform === "linux")(
   "an externally truncated file is reported as corrupt and closes the connection",
   async () => {
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     try {
-      const { network, disk } = await making.world({ disk: "d" });
-      const log = path.join(making.root, "d", "log");
+      const { network, disk } = await worlds.world({ disk: "d" });
+      const log = path.join(worlds.root, "d", "log");
       fs.writeFileSync(log, new Uint8Array(100 * KIB));
       const file = disk.open("log");
       vi.spyOn(file, "size").mockReturnValue(100 * KIB); // a log caches its file sizes
@@ -298,7 +298,7 @@ test.runIf(process.platform === "linux")(
       await new Promise<unknown>((resolve) => (client.onEnd(resolve), client.onFinish(() => resolve(null))));
       expect(faults).toMatchObject([{ code: "corrupt-batch" }]);
     } finally {
-      await making.end();
+      await worlds.end();
     }
   },
 );

@@ -10,7 +10,7 @@ import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import type { OwnWorker } from "../../../src/platform/world/world.js";
 import { later } from "../conformance/world-factory.js";
 import { type Built, buildHost } from "./built.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 let built: Built;
 beforeAll(() => {
@@ -38,11 +38,11 @@ const table = {
 
 for (const where of ["in threads", "in the caller's thread"] as const) {
   test(`jobs run ${where}, return bytes or their own error, and do not modify the input`, async () => {
-    const making = await hostMaking({
+    const worlds = await hostWorldFactory({
       jobs: where === "in threads" ? { module: built.script("jobs.cjs", JOBS) } : table,
     });
     try {
-      const world = await making.world();
+      const world = await worlds.world();
       const input = Uint8Array.of(9, 1, 2, 3, 9).subarray(1, 4);
       const outputs = await Promise.all(
         Array.from({ length: 20 }, (_, i) =>
@@ -61,7 +61,7 @@ for (const where of ["in threads", "in the caller's thread"] as const) {
       await expect(world.offload("unknown", input, {})).rejects.toThrow("unknown");
       await expect(world.offload("toString", input, {})).rejects.toThrow();
     } finally {
-      await making.end();
+      await worlds.end();
     }
   });
 }
@@ -71,26 +71,26 @@ test.each([
   ["cannot load a module for the job", 'exports.jobs = { reverse: () => require("./absent.cjs") };'],
 ])("a job whose thread %s fails with a retriable code, and the next one gets another thread", async (_, source) => {
   const module = built.script("broken.cjs", source);
-  const making = await hostMaking({ jobs: { module } });
+  const worlds = await hostWorldFactory({ jobs: { module } });
   try {
-    const world = await making.world();
+    const world = await worlds.world();
     await expect(world.offload("reverse", Uint8Array.of(1, 2), {})).rejects.toMatchObject({ code: "worker-ended" });
     fs.writeFileSync(module, JOBS);
     expect([...(await world.offload("reverse", Uint8Array.of(1, 2), {}))]).toEqual([2, 1]);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
 test("a job that crashes its thread is rejected, and the next job gets a new thread", async () => {
-  const making = await hostMaking({ jobs: { module: built.script("jobs.cjs", JOBS) } });
+  const worlds = await hostWorldFactory({ jobs: { module: built.script("jobs.cjs", JOBS) } });
   try {
-    const worker = (await making.world()).worker(); // one thread
+    const worker = (await worlds.world()).worker(); // one thread
     const [dying, next] = [worker.run("die", new Uint8Array(1), {}), worker.run("reverse", Uint8Array.of(1, 2), {})];
     await expect(dying).rejects.toThrow();
     expect([...(await next)]).toEqual([2, 1]);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
@@ -121,11 +121,11 @@ describe("a role in a thread", () => {
   `;
 
   test("serves local and remote RPC streams, answers queries, and reports when it halts", async () => {
-    const making = await hostMaking();
+    const worlds = await hostWorldFactory();
     const thread = startThread({
       module: built.script("role.cjs", ROLE),
       name: "controller",
-      data: { root: making.root, listen: { host: "127.0.0.1", port: 0 } },
+      data: { root: worlds.root, listen: { host: "127.0.0.1", port: 0 } },
     });
     const carrier = new PortCarrier(thread.rpcPort);
     const elsewhere = await RpcHub.start({ listen: null });
@@ -133,7 +133,7 @@ describe("a role in a thread", () => {
       const { port } = (await thread.started) as { port: number };
       const to = { host: "127.0.0.1", port };
       for (const rpc of [carrier, elsewhere]) {
-        const world = await making.world({ rpc });
+        const world = await worlds.world({ rpc });
         const answer = later<Uint8Array>();
         const stream = world.rpc.open(to, "t.T/Echo");
         stream.onMessage(answer.resolve);
@@ -141,9 +141,9 @@ describe("a role in a thread", () => {
         expect([...(await answer.promise)]).toEqual([1, 2, 3]);
       }
       // The thread's hub also carries the main thread's services.
-      const main = await making.world({ rpc: carrier });
+      const main = await worlds.world({ rpc: carrier });
       main.rpc.serve("t.T/Main", (stream) => stream.onMessage((message) => stream.send(message)));
-      const other = await making.world({ rpc: elsewhere });
+      const other = await worlds.world({ rpc: elsewhere });
       let end = later<RpcEnd>();
       for (let answer: Uint8Array | RpcEnd = "unreachable"; answer === "unreachable";) {
         // Retry until the service is registered with the hub.
@@ -184,7 +184,7 @@ describe("a role in a thread", () => {
       await thread.terminate();
       carrier.close();
       elsewhere.close();
-      await making.end();
+      await worlds.end();
     }
   });
 
@@ -224,11 +224,11 @@ const counting = {
 
 for (const where of ["in threads", "in the caller's thread"] as const) {
   test(`a dedicated worker keeps private memory between its jobs ${where}`, async () => {
-    const making = await hostMaking({
+    const worlds = await hostWorldFactory({
       jobs: where === "in threads" ? { module: built.script("counting.cjs", COUNTING) } : counting,
     });
     try {
-      const world = await making.world();
+      const world = await worlds.world();
       const [one, other] = [world.worker(), world.worker()];
       const sums = [1, 2, 3].map((n) => one.run("add", Uint8Array.of(n), {}));
       expect((await Promise.all(sums)).map(([sum]) => sum)).toEqual([1, 3, 6]);
@@ -238,7 +238,7 @@ for (const where of ["in threads", "in the caller's thread"] as const) {
       one.end();
       other.end();
     } finally {
-      await making.end();
+      await worlds.end();
     }
   });
 }
@@ -253,11 +253,11 @@ test("consecutive workers share a thread but no memory, unless one ends during a
         return Buffer.from(JSON.stringify(state));
       },
     };`;
-  const making = await hostMaking({ jobs: { module: built.script("reused.cjs", script) } });
+  const worlds = await hostWorldFactory({ jobs: { module: built.script("reused.cjs", script) } });
   const stateOf = async (worker: OwnWorker) =>
     JSON.parse(Buffer.from(await worker.run("state", Uint8Array.of(), {})).toString()) as [number, number, boolean];
   try {
-    const world = await making.world();
+    const world = await worlds.world();
     const first = world.worker();
     const [thread] = await stateOf(first);
     first.end();
@@ -269,20 +269,20 @@ test("consecutive workers share a thread but no memory, unless one ends during a
     second.end();
     expect(await stateOf(world.worker())).toEqual([thread + 1, 0, true]);
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 
 test("a job that needs more than its worker's heap is rejected, and the next one runs", async () => {
   const script = `${COUNTING} exports.jobs.hoard = () => { for (const all = []; ; ) all.push({ at: all.length }); };`;
-  const making = await hostMaking({ jobs: { module: built.script("hoarding.cjs", script) } });
+  const worlds = await hostWorldFactory({ jobs: { module: built.script("hoarding.cjs", script) } });
   try {
-    const worker = (await making.world()).worker({ heapMaxMb: 16 });
+    const worker = (await worlds.world()).worker({ heapMaxMb: 16 });
     await expect(worker.run("hoard", Uint8Array.of(), {})).rejects.toMatchObject({ code: "ERR_WORKER_OUT_OF_MEMORY" });
     expect([...(await worker.run("add", Uint8Array.of(5), {}))]).toEqual([5]);
     worker.end();
   } finally {
-    await making.end();
+    await worlds.end();
   }
 });
 

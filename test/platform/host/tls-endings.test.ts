@@ -8,7 +8,7 @@ import { TlsHandshakes } from "../../../src/platform/host/tls/tls-handshakes.js"
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsMaterial, TlsServerOptions, TlsVersion } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking, type HostMaking } from "./world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "./world-factory.js";
 
 const authority = Authority.create();
 const { key, chain } = authority.issue();
@@ -20,13 +20,13 @@ const serving: TlsServerOptions = {
   clients: "none",
 };
 
-let making: HostMaking;
+let worlds: HostWorldFactory;
 let world: HostWorld;
 beforeAll(async () => {
-  making = await hostMaking();
-  world = await making.world();
+  worlds = await hostWorldFactory();
+  world = await worlds.world();
 });
-afterAll(() => making.end());
+afterAll(() => worlds.end());
 
 /** Proxies between a client and `port`, and records the bytes that each side sends. */
 async function between(port: number) {

@@ -10,20 +10,20 @@ import type { HostWorld } from "../../../src/platform/host/create-real-world.js"
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsServerOptions } from "../../../src/platform/world/tls-option-types.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { hostMaking, type HostMaking } from "./world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "./world-factory.js";
 
 const authority = Authority.create();
 const material = { own: authority.issue(), authorities: authority.certificate };
 const serving: TlsServerOptions = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" };
 const sha = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
 
-let making: HostMaking;
+let worlds: HostWorldFactory;
 let world: HostWorld;
 beforeAll(async () => {
-  making = await hostMaking();
-  world = await making.world();
+  worlds = await hostWorldFactory();
+  world = await worlds.world();
 });
-afterAll(() => making.end());
+afterAll(() => worlds.end());
 
 async function listen(onConnection: (connection: Connection) => void) {
   const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, onConnection);

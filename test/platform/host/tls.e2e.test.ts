@@ -10,7 +10,7 @@ import type { TlsClientOptions, TlsMaterial, TlsServerOptions } from "../../../s
 import { describeNetwork } from "../conformance/network.js";
 import { Authority, type Identity } from "../../protocol/security/certificates.js";
 import { withLongSubjectLength } from "../../protocol/security/odd-certificate.js";
-import { hostMaking, type HostMaking } from "./world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "./world-factory.js";
 
 const authority = Authority.create("Ours");
 const other = Authority.create("Theirs");
@@ -41,24 +41,24 @@ function secured(network: Network): Network {
 }
 
 describeNetwork("Node, TLS", async () => {
-  const making = await hostMaking();
+  const worlds = await hostWorldFactory();
   return {
-    ...making,
+    ...worlds,
     world: async (options) => {
-      const world = await making.world(options);
+      const world = await worlds.world(options);
       return Object.create(world, { network: { value: secured(world.network) } }) as HostWorld;
     },
   };
 });
 
 describe("TLS", () => {
-  let making: HostMaking;
+  let worlds: HostWorldFactory;
   let world: HostWorld;
   beforeAll(async () => {
-    making = await hostMaking();
-    world = await making.world();
+    worlds = await hostWorldFactory();
+    world = await worlds.world();
   });
-  afterAll(() => making.end());
+  afterAll(() => worlds.end());
 
   interface Listening {
     readonly port: number;

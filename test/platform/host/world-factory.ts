@@ -10,9 +10,9 @@ import type { Carrier } from "../../../src/platform/world/carrier-rpc.js";
 import { RpcHub } from "../../../src/platform/host/rpc/rpc-hub.js";
 import { type HostWorld, makeWorld } from "../../../src/platform/host/create-real-world.js";
 import type { Halt } from "../../../src/platform/world/halt-guard.js";
-import type { MakeMaking, Making } from "../conformance/world-factory.js";
+import type { MakeWorldFactory, WorldFactory } from "../conformance/world-factory.js";
 
-export interface HostMaking extends Making {
+export interface HostWorldFactory extends WorldFactory {
   world(options?: { readonly disk?: string; readonly rpc?: Carrier }): Promise<HostWorld>;
   readonly lines: string[];
   readonly halts: Halt[];
@@ -25,7 +25,7 @@ export interface HostMakingOptions {
   readonly syncClass?: SyncClass;
 }
 
-export async function hostMaking(options: HostMakingOptions = {}): Promise<HostMaking> {
+export async function hostWorldFactory(options: HostMakingOptions = {}): Promise<HostWorldFactory> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-host-"));
   const hub = await RpcHub.start({ listen: null });
   const worlds: HostWorld[] = [];
@@ -64,4 +64,4 @@ export async function hostMaking(options: HostMakingOptions = {}): Promise<HostM
   };
 }
 
-export const makeHost: MakeMaking = () => hostMaking();
+export const makeHost: MakeWorldFactory = () => hostWorldFactory();

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PrivateDirectory } from "../../../src/platform/host/disk/private-directory.js";
-import { hostMaking } from "./world-factory.js";
+import { hostWorldFactory } from "./world-factory.js";
 
 test("directories and backup files are synced even if file handles lack sync()", async () => {
   const handle = await fs.promises.open(__filename);
@@ -12,9 +12,9 @@ test("directories and backup files are synced even if file handles lack sync()",
   const methods = Object.getPrototypeOf(handle) as typeof handle;
   vi.spyOn(methods, "sync").mockRejectedValue(new Error("Method not implemented."));
 
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  await expect((await making.world()).disk.syncDirectory(".")).resolves.toBeUndefined();
+  const worlds = await hostWorldFactory();
+  onTestFinished(() => worlds.end());
+  await expect((await worlds.world()).disk.syncDirectory(".")).resolves.toBeUndefined();
 
   const root = fs.mkdtempSync(join(tmpdir(), "kontiki-"));
   onTestFinished(() => fs.rmSync(root, { recursive: true }));

@@ -5,7 +5,7 @@ import { describeLogger } from "../../platform/conformance/logger.js";
 import { describeNetwork } from "../../platform/conformance/network.js";
 import { describeRandom } from "../../platform/conformance/random.js";
 import { describeRpc } from "../../platform/conformance/rpc.js";
-import { makeSim, simMaking, simRpcMaking } from "./world-factory.js";
+import { makeSim, simWorldFactory, simRpcWorldFactory } from "./world-factory.js";
 
 for (const seed of [1, 2, 3]) {
   describeClock(`simulated, seed ${seed}`, makeSim(seed));
@@ -13,17 +13,17 @@ for (const seed of [1, 2, 3]) {
   describeDisk(`simulated, seed ${seed}`, makeSim(seed));
   describeNetwork(`simulated, seed ${seed}`, makeSim(seed));
   for (const where of ["another machine", "another process", "the same process"] as const)
-    describeRpc(`simulated, client on ${where}, seed ${seed}`, simRpcMaking(seed, where));
+    describeRpc(`simulated, client on ${where}, seed ${seed}`, simRpcWorldFactory(seed, where));
 }
 
 describeLogger("simulated", () => {
-  const making = simMaking({ seed: 1, text: true, logLevel: "debug" });
+  const worlds = simWorldFactory({ seed: 1, text: true, logLevel: "debug" });
   const lines = () =>
-    making.sim.trace.lines().flatMap(({ text }) => {
+    worlds.sim.trace.lines().flatMap(({ text }) => {
       const [, level, msg, fields = "{}"] = /^(\w+) (.*?) (\{.*\})$/.exec(text) ?? [];
       return level === undefined
         ? []
         : [{ ...(JSON.parse(fields) as { readonly [field: string]: unknown }), level, msg }];
     });
-  return Promise.resolve({ making, lines });
+  return Promise.resolve({ worlds, lines });
 });

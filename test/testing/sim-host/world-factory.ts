@@ -1,10 +1,10 @@
 /** The simulator's World factory: one machine, on which each World is a separate process, as with the Node factory. */
 import { Simulation, type SimulationOptions } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/sim-world.js";
-import type { MakeMaking, Making } from "../../platform/conformance/world-factory.js";
-import type { RpcMaking } from "../../platform/conformance/rpc.js";
+import type { MakeWorldFactory, WorldFactory } from "../../platform/conformance/world-factory.js";
+import type { RpcWorlds } from "../../platform/conformance/rpc.js";
 
-export interface SimMaking extends Making {
+export interface SimWorldFactory extends WorldFactory {
   world(options?: { readonly disk?: string }): Promise<SimWorld>;
   readonly sim: Simulation;
 }
@@ -12,7 +12,7 @@ export interface SimMaking extends Making {
 /**
  * The globals are not guarded, because the suites themselves use randomness and the real clock (through fast-check).
  */
-export function simMaking(options: SimulationOptions): SimMaking {
+export function simWorldFactory(options: SimulationOptions): SimWorldFactory {
   const sim = new Simulation({ guarded: false, ...options });
   let worlds = 0;
   return {
@@ -30,18 +30,18 @@ export function simMaking(options: SimulationOptions): SimMaking {
 }
 
 export const makeSim =
-  (seed: number): MakeMaking =>
+  (seed: number): MakeWorldFactory =>
   () =>
-    Promise.resolve(simMaking({ seed }));
+    Promise.resolve(simWorldFactory({ seed }));
 
 /**
  * @param where where the client runs: on another machine, in another process on this machine, or in the server's
  * process
  */
-export function simRpcMaking(
+export function simRpcWorldFactory(
   seed: number,
   where: "another machine" | "another process" | "the same process",
-): () => Promise<RpcMaking> {
+): () => Promise<RpcWorlds> {
   return () => {
     const sim = new Simulation({ guarded: false, seed });
     const host = sim.machine("n1");

@@ -7,7 +7,7 @@ import { override } from "../../../src/platform/base/method-override-proxy.js";
 import { listsLock } from "../../../src/platform/host/disk/detect-external-file-lock.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { filesStamp, stillRunning } from "../../../src/tools/takeover/detect-running-kafka.js";
-import { hostMaking, type HostMaking } from "../../platform/host/world-factory.js";
+import { hostWorldFactory, type HostWorldFactory } from "../../platform/host/world-factory.js";
 
 const HOLDER = `
   const lock = new Int16Array(16).fill(1, 0, 1); // F_WRLCK, of the whole file
@@ -15,18 +15,18 @@ const HOLDER = `
   console.log(fcntl(require("fs").openSync(process.argv[1], "r+"), 6 /* F_SETLK */, lock));
   process.stdin.resume();`;
 
-let making: HostMaking;
+let worlds: HostWorldFactory;
 let host: World;
 let from: string;
 
 beforeEach(async () => {
-  making = await hostMaking();
-  host = await making.world({ disk: "kafka" });
-  from = `${making.root}/kafka`;
+  worlds = await hostWorldFactory();
+  host = await worlds.world({ disk: "kafka" });
+  from = `${worlds.root}/kafka`;
   fs.mkdirSync(`${from}/orders-0`);
   fs.writeFileSync(`${from}/orders-0/00000000000000000000.log`, "a batch");
 });
-afterEach(() => making.end());
+afterEach(() => worlds.end());
 
 const places = () => ({ folders: [{ from, into: `${from}/kontiki` }], metadata: { from, into: `${from}/kontiki` } });
 const leaveLock = () => fs.writeFileSync(`${from}/.lock`, "");

@@ -5,12 +5,12 @@ import { SYNC_FAILED, UNSYNCED } from "../../../../src/broker/log/files/file-nam
 import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-slot.js";
 import { noteFailure } from "../../../../src/broker/replication/disks/fsync-failure-markers.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
-import { hostMaking } from "../../../platform/host/world-factory.js";
+import { hostWorldFactory } from "../../../platform/host/world-factory.js";
 
 test("at the next start, a failure record on another disk marks only the logs of the failed disk", async () => {
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  const world = await making.world({ disk: "d" });
+  const worlds = await hostWorldFactory();
+  onTestFinished(() => worlds.end());
+  const world = await worlds.world({ disk: "d" });
   const open = () => openLogDirectories(world, { paths: ["a", "b"], nodeId: nodeId(1), clusterId: null });
   const before = await open();
   await noteFailure(before, before.slots[1] as DirectorySlot);
@@ -24,9 +24,9 @@ test("at the next start, a failure record on another disk marks only the logs of
 });
 
 test("a directory that goes offline because of any file is marked itself, since the other disk may fail too", async () => {
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  const world = await making.world({ disk: "d" });
+  const worlds = await hostWorldFactory();
+  onTestFinished(() => worlds.end());
+  const world = await worlds.world({ disk: "d" });
   const directories = await openLogDirectories(world, { paths: ["a", "b"], nodeId: nodeId(1), clusterId: null });
   expect(directories.slots[1]?.absorbs(new DiskFault("failed", "b/t-1/0.index", "EIO"))).toBe(true);
   expect(await Promise.all(["a", "b"].map((path) => world.disk.exists(`${path}/${UNSYNCED}`)))).toEqual([false, true]);

@@ -179,7 +179,8 @@ const STEPS = {
     start(2, "streams", "group.instance.id=two");
     await countExactly();
     const after = await stableWith(2, 0);
-    if (after.groupEpoch !== before.groupEpoch) throw new Error(`epoch ${before.groupEpoch} became ${after.groupEpoch}`);
+    if (after.groupEpoch !== before.groupEpoch)
+      throw new Error(`epoch ${before.groupEpoch} became ${after.groupEpoch}`);
     await stop(2, "SIGTERM");
     await until(60, "the sessions have timed out", async () => (await describe()).groupState === "Empty");
   },

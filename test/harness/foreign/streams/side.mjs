@@ -169,7 +169,11 @@ export class Side {
     const { groupId, producer } = this;
     const topics = [{ name, partitions: [{ partitionIndex, committedOffset: BigInt(offset), committedMetadata: "" }] }];
     await this.#addGroup();
-    const answer = await this.ask("TxnOffsetCommit", { ...producer, groupId, memberId, generationIdOrMemberEpoch, topics }, 3);
+    const answer = await this.ask(
+      "TxnOffsetCommit",
+      { ...producer, groupId, memberId, generationIdOrMemberEpoch, topics },
+      3,
+    );
     await this.ask("EndTxn", { ...producer, committed: true }, 3);
     await this.#addGroup(); // is refused until the markers are written
     return errorName(answer.topics[0].partitions[0].errorCode);

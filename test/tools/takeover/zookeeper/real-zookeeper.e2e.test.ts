@@ -12,7 +12,7 @@ import { readLiveTree } from "../../../../src/tools/takeover/zookeeper/read-live
 import { readStoredTree } from "../../../../src/tools/takeover/zookeeper/rebuild-znodes-from-files.js";
 import { find, znode, type ZnodeTree } from "../../../../src/tools/takeover/zookeeper/tree.js";
 import { findRealZooKeeper } from "../../../controller/zookeeper/real-zookeeper.js";
-import { hostMaking } from "../../../platform/host/world-factory.js";
+import { hostWorldFactory } from "../../../platform/host/world-factory.js";
 import { flatten } from "./sample.js";
 
 const linesOf = ({ root }: ZnodeTree) =>
@@ -34,9 +34,9 @@ test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all").each([
 ])("on request: ZooKeeper's files give the same tree as the server: %j", async ({ servers, method }) => {
   const program = await findRealZooKeeper();
   if ("missing" in program) throw new Error(program.missing);
-  const making = await hostMaking();
-  const world = await making.world();
-  const folder = `${making.root}/zookeeper`;
+  const worlds = await hostWorldFactory();
+  const world = await worlds.world();
+  const folder = `${worlds.root}/zookeeper`;
   const logs = servers === 1 ? [`${folder}/logs`] : [];
   const settings = {
     ...{ snapCount: 100, preAllocSize: 256, tickTime: 2_000, "snapshot.compression.method": method },
@@ -71,6 +71,6 @@ test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all").each([
     expect(names.filter((name) => name.startsWith("snapshot") && name.endsWith(method)).length).toBeGreaterThan(3);
   } finally {
     await running.close();
-    await making.end();
+    await worlds.end();
   }
 });
