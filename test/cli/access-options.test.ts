@@ -91,6 +91,7 @@ describe("ACLs", () => {
     [{ allow: ["a"], operation: ["read"], topic: ["ord*"] }, "begin with ord, use --topic ord --prefixed"],
     [{ allow: ["a"], operation: ["read"], topic: ["ord*"], prefixed: true }, "use --topic ord --prefixed"],
     [{ allow: ["a"], operation: ["read"], topic: ["*-log"] }, "*-log is not a valid topic name"],
+    [{ deny: ["a"], operation: ["read"], topic: ["t"], host: ["10.0.0.*"] }, "this would deny nobody"],
   ] as const)("%j is not a valid ACL", (words, wrong) => expect(() => rulesOf(words)).toThrow(wrong));
 
   test("every option either changes the ACLs or is rejected with a reason", () => {

@@ -10,6 +10,7 @@ import {
   type AclOperation,
   type AclResourceType,
 } from "../../protocol/security/acl/operation-and-resource-codes.js";
+import { canMatchHost } from "../cluster-file/parse-acl-entries.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 /** Options may be repeated. Each combination of values yields one ACL. */
@@ -68,6 +69,8 @@ export function rulesOf(words: RuleWords): readonly Acl[] {
       if (OPERATIONS[type]?.includes(operation) === false)
         throw new UsageError(`--operation ${operation}: a ${type} supports only ${OPERATIONS[type].join(", ")}`);
       rejectWildcard(type, name);
+      if (permission === "deny" && !canMatchHost(host ?? ANY))
+        throw new UsageError(`--host ${host}: this would deny nobody; repeat --host with each IP address`);
       return { type, name, operation, permission, principal, host: host ?? ANY, pattern: pattern ?? "literal" };
     },
   );
