@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 export const HERE = fileURLToPath(new URL(".", import.meta.url));
+const OLDEST = "4.3.1";
 
 /** Parses `VERSION [options]` and runs `command` with a temporary directory. Failures exit with 2. */
 export async function main(usage, options, command) {
@@ -19,6 +20,8 @@ export async function main(usage, options, command) {
     if (values.help) return console.log(usage);
     if (positionals.length !== 1 || !/^\d+\.\d+\.\d+$/.test(positionals[0]))
       throw new Error(`expected one Kafka version, such as 4.4.0\n\n${usage}`);
+    if (positionals[0].localeCompare(OLDEST, "en", { numeric: true }) < 0)
+      throw new Error(`the recorder requires Kafka ${OLDEST} or later`);
     work = mkdtempSync(join(tmpdir(), "kontiki-kafka-"));
     await command(positionals[0], values, work);
   } catch (error) {
