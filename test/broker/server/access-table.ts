@@ -120,7 +120,7 @@ export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   TxnOffsetCommit: [
     { right: "write transactional-id", named: ["transactionalId"] },
     ...GROUP_READ,
-    { right: "read topic", named: ["topics.name"] },
+    { right: "read topic", named: ["topics.name", "topics.topicId"] },
   ],
   DescribeAcls: CLUSTER_DESCRIBE,
   CreateAcls: CLUSTER_ALTER,
