@@ -31,6 +31,11 @@ const SETTINGS = {
   "offsets.topic.num.partitions": 3,
   "transaction.state.log.num.partitions": 3,
 };
+/** By default, a single Kafka broker cannot create `__share_group_state`. */
+const SINGLE_BROKER = {
+  "share.coordinator.state.topic.replication.factor": 1,
+  "share.coordinator.state.topic.min.isr": 1,
+};
 
 const text = (value) => ({ type: "string", default: value });
 const { values: options, positionals } = parseArgs({
@@ -44,7 +49,8 @@ const { values: options, positionals } = parseArgs({
 
 const started = [];
 async function start(count, kafka) {
-  const nodes = await Nodes.start(mkdtempSync(join(tmpdir(), "kontiki-compare-")), count, SETTINGS, { kafka });
+  const settings = kafka ? { ...SETTINGS, ...SINGLE_BROKER } : SETTINGS;
+  const nodes = await Nodes.start(mkdtempSync(join(tmpdir(), "kontiki-compare-")), count, settings, { kafka });
   started.push(nodes);
   return nodes.brokers[0];
 }
