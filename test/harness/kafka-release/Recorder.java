@@ -19,6 +19,7 @@ public final class Recorder {
         Declarations.record();
         Messages.record();
       }
+      case "errors" -> ErrorResponses.record();
       case "internal" -> InternalRecords.record();
       case "records" -> {
         RecordFormats.record();

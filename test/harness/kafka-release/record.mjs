@@ -8,6 +8,7 @@ import { HERE, main, runJava } from "./java.mjs";
 /** The files that each part of Recorder.java writes. */
 const PARTS = {
   messages: /^(messages\.json|internal-records\.json|golden\/(requests\/|responses\/|frames\.|headers\.))/,
+  errors: /^login-interrupted\.ndjson/,
   internal: /^golden\/internal\//,
   records: /^golden\/(records\/|hashes\.json)/,
   disk: /^golden\/disk\//,
@@ -60,7 +61,7 @@ await main(USAGE, OPTIONS, (version, { check, only: parts = Object.keys(PARTS), 
 function readFixtures(root) {
   const golden = list(join(root, "golden")).map((file) => `golden/${file}`);
   return new Map(
-    ["messages.json.gz", "internal-records.json.gz", ...golden].map((file) => {
+    ["messages.json.gz", "internal-records.json.gz", "login-interrupted.ndjson.gz", ...golden].map((file) => {
       if (!file.endsWith(".gz") || !Object.values(PARTS).some((pattern) => pattern.test(file)))
         throw new Error(`no part of the recorder writes ${file}: add it to PARTS in record.mjs, or move the file`);
       return [file.slice(0, -".gz".length), gunzipSync(readFileSync(join(root, file)))];
