@@ -21,7 +21,7 @@ import {
 import { portOf, withClient } from "./client.js";
 
 const [BROKER, SET, DELETE] = [4, 0, 1];
-/** The settings that Apache Kafka 4.3.1 brokers report as dynamic. */
+/** The settings that Apache Kafka 4.4.0 can change dynamically (DynamicBrokerConfig). */
 const KAFKAS = JSON.parse(readFileSync(join(__dirname, "../../fixtures/dynamic-settings.json"), "utf8")) as string[];
 /** Settings that are dynamic in Kafka, but that Kontiki reads only at startup. */
 const AT_THE_START = [
@@ -107,9 +107,7 @@ test("the dynamic settings are Kafka's, except for settings that are read at sta
   const kafkas = KAFKAS.filter((name) => !AT_THE_START.some((rule) => rule.test(name)));
   // Kafka has these settings, but describes them only once they are set
   const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
-  const others = dynamic.filter(
-    (name) => !/^(kontiki|log\.remote\.copy\.lag|errors\.deadletterqueue)\./.test(name) && !rates.includes(name),
-  );
+  const others = dynamic.filter((name) => !name.startsWith("kontiki.") && !rates.includes(name));
   expect(others.filter((name) => name !== "replica.alter.log.dirs.io.max.bytes.per.second")).toEqual(kafkas);
 });
 
