@@ -13,7 +13,7 @@ const { makeWorld } = require("../../../dist/platform/host/create-real-world.js"
 const { openLog } = require("../../../dist/platform/host/logging/logger.js");
 const { RpcHub } = require("../../../dist/platform/host/rpc/rpc-hub.js");
 const { startQuorum } = require("../../../dist/controller/raft/quorum-implementation.js");
-const { MetadataMachine } = require("../../../dist/controller/quorum/metadata-state-machine.js");
+const { MetadataStateMachine } = require("../../../dist/controller/quorum/metadata-state-machine.js");
 const { walkPartitions } = require("../../../dist/controller/coordination/lifecycle/batched-partition-updates.js");
 const {
   decideRegister,
@@ -46,7 +46,7 @@ const context = {
 };
 let ready = () => undefined;
 const led = new Promise((resolve) => (ready = resolve));
-const machine = new MetadataMachine(
+const machine = new MetadataStateMachine(
   world,
   (clusterId) => [
     { kind: "cluster", clusterId },

@@ -11,10 +11,10 @@ const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
 const { offset, epoch, uuid } = ours("platform/base/branded-id-types.js");
 const { GroupCoordinatorShard } = ours("broker/groups/group-coordinator-shard.js");
-const { Slices } = ours("platform/world/time-slices.js");
+const { TimeSlices } = ours("platform/world/time-slices.js");
 const { offsetRecord } = ours("broker/groups/group-records.js");
 const { AbortedData } = ours("broker/log/compact/batch-filter.js");
-const { Compactor } = ours("broker/log/compact/chunk-compactor.js");
+const { ChunkCompactor } = ours("broker/log/compact/chunk-compactor.js");
 const { CoordinatorContext } = ours("broker/shards/coordinator-context.js");
 const { buildBatch } = ours("protocol/records/build-batch.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
@@ -78,7 +78,7 @@ function logOf(perBatch, compacts) {
 }
 
 function compacted(chunks) {
-  const compactor = new Compactor(new AbortedData([]), new Map(), { keysMaxBytes: 1 << 26, hashStart: MD5_START });
+  const compactor = new ChunkCompactor(new AbortedData([]), new Map(), { keysMaxBytes: 1 << 26, hashStart: MD5_START });
   const each = (visit) =>
     chunks.forEach((chunk, i) => visit(chunk, { from: chunks[i - 1]?.next ?? 0, end: chunk.next }, i));
   each(({ bytes }, place) => compactor.index(bytes, place, 0));
@@ -107,7 +107,7 @@ const clock = {
     }),
 };
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
-const world = { clock, logger, own: () => undefined, slices: new Slices(clock, () => undefined) }; // loading uses no more of it
+const world = { clock, logger, own: () => undefined, slices: new TimeSlices(clock, () => undefined) }; // loading uses no more of it
 
 async function load(chunks) {
   const log = {

@@ -5,10 +5,10 @@ import { createRequire } from "node:module";
 import "../arguments.mjs";
 
 const dist = (file) => createRequire(import.meta.url)(`../../../dist/${file}.js`);
-const { buildBatch } = dist("protocol/records/batch-builder");
+const { buildBatch } = dist("protocol/records/build-batch");
 const { replayBatch } = dist("broker/shards/replay-coordinator-batch");
 const { stateRecord } = dist("broker/share/state/state-records");
-const { PRUNE_MIN_BYTES } = dist("broker/share/state/state-topic-partition-coordinator");
+const { PRUNE_MIN_BYTES } = dist("broker/share/state/state-shard");
 const { StateLoader } = dist("broker/share/state/state-loader");
 
 const count = Number(process.argv[2] ?? 8);

@@ -10,7 +10,7 @@ import "../arguments.mjs";
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
 const { offset, epoch } = ours("platform/base/branded-id-types.js");
-const { Slices } = ours("platform/world/time-slices.js");
+const { TimeSlices } = ours("platform/world/time-slices.js");
 const { buildBatch } = ours("protocol/records/build-batch.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
 const { CoordinatorContext } = ours("broker/shards/coordinator-context.js");
@@ -39,7 +39,7 @@ const clock = {
     }),
 };
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
-const world = { clock, logger, own: () => undefined, slices: new Slices(clock, () => undefined) };
+const world = { clock, logger, own: () => undefined, slices: new TimeSlices(clock, () => undefined) };
 const memory = () => {
   globalThis.gc?.();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

@@ -84,7 +84,8 @@ test("a broker nearly full of producer state still admits a small group, but not
 
 test("the maximum replica count leaves memory for new clients, even with memory reserved for groups", () => {
   const budget = small();
-  Object.assign(budget.shares.groups, { weight: 3 }).add(0.07 * budget.limitBytes);
+  budget.shares.groups.setWeight(3);
+  budget.shares.groups.add(0.07 * budget.limitBytes);
   budget.adjust(Infinity, replicasMax(256 * MIB, budget.stateBytes));
   expect(startsAnything(budget)).toBe(true);
 });
