@@ -21,6 +21,10 @@ export function namedTopic(
       ? (services.coordination.image.topicById(requested.topicId)?.name ?? null)
       : requested.name;
   if (name === null) return { name: "", error: "UNKNOWN_TOPIC_ID" };
+  return allowedTopic(context, operation, name);
+}
+
+export function allowedTopic(context: RequestContext, operation: Operation, name: string): NamedTopic {
   return context.may(operation, "topic", name)
     ? { name, error: null }
     : { name: "", error: "TOPIC_AUTHORIZATION_FAILED" };
