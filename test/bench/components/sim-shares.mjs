@@ -4,7 +4,7 @@ import { Session } from "node:inspector/promises";
 /** Whoever is called by these works for them, whatever code it is: evidence decodes with production's codecs. */
 const OWNERS = [
   [/\/simulator\/(probes|invariants|oracle|faults|cluster-health|permanent|leak-check)/, "invariants"],
-  [/\/sim-host\/event-trace-hash\.js/, "trace"],
+  [/\/sim-host\/event-trace\.js/, "trace"],
 ];
 const PARTS = [
   [/\/simulator\//, "clients"],
