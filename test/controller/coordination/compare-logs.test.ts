@@ -398,3 +398,15 @@ describe("the mark on a crashed replica whose log has not been compared", () => 
     );
   });
 });
+
+describe("the wait for a log comparison", () => {
+  test("does not end with a preferred election", () => {
+    const cluster = new Cluster();
+    for (const id of [3, 2, 1]) cluster.fence(id);
+    cluster.crash(1, "all");
+    expect(cluster.p).toMatchObject({ leader: null, isr: [1], elr: [2], unchecked: { replicas: [1] } });
+    const command = { kind: "elect-leaders", type: "preferred", partitions: null } as const;
+    const { results } = cluster.do(decideAdmin(cluster.image, command, cluster.context));
+    expect([cluster.p.leader, results]).toMatchObject([null, [{ error: "PREFERRED_LEADER_NOT_AVAILABLE" }]]);
+  });
+});
