@@ -45,6 +45,7 @@ export function seedsTable(tally: SeedTally, realMs: number): string {
         ["seeds", thousands(tally.seeds)],
         ["with a violation", thousands(tally.violations.length)],
         ["with an excused loss", thousands(tally.lossExcused)],
+        ["with a rule switched off", thousands(tally.unchecked)],
         ["virtual hours", (tally.virtualMs / 3_600_000).toFixed(2)],
         ["real time", clock(realMs)],
         ["events", thousands(tally.events)],

@@ -22,6 +22,7 @@ export const EXCUSES = [
   "lost-by-election",
   "lost-by-reassignment",
   "lost-with-acks-1",
+  "unchecked-partition",
   "drain-timeout",
   "drain-without-session",
   "stale-follower",

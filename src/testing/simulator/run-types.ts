@@ -72,6 +72,7 @@ export interface Restored {
 
 /** The records from `from` to below `end` that leaders before `epoch` wrote. The range may be empty. */
 export interface AllowedLoss {
+  readonly topic: string;
   readonly from: number;
   /** Grows if a deposed leader commits more records. */
   end: number;

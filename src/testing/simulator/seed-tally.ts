@@ -49,11 +49,16 @@ export class SeedTally {
   readonly excuses = new Map<string, number>();
   /** The number of seeds in which each excuse was granted. */
   readonly excusedSeeds = new Map<string, number>();
-  /** The number of seeds in which a loss check was switched off for some acknowledged records. */
+  /** The number of seeds that have lost specific acknowledged records, as their settings and faults permit. */
   lossExcused = 0;
   /** The number of seeds that had too little activity to count, by reason. */
   readonly tooLittle = new Map<string, number>();
   #overlapped = 0;
+
+  /** The number of seeds in which a rule was switched off for a whole partition, because it had lost records. */
+  get unchecked(): number {
+    return this.excusedSeeds.get("unchecked-partition") ?? 0;
+  }
 
   add(result: RunResult): void {
     this.seeds++;

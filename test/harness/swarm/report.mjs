@@ -57,6 +57,7 @@ export class Report {
     console.log(`excuses: ${listed(tally.excuses) || "none"}`);
     console.log(`runs per excuse: ${listed(tally.excusedSeeds) || "none"}`);
     console.log(`runs with an excused loss: ${tally.lossExcused} of ${tally.seeds}`);
+    console.log(`runs with a rule switched off for a partition: ${tally.unchecked} of ${tally.seeds}`);
     for (const line of failures) console.log(`FAILED: simulator: ${line}`);
     const parts = [
       ...[...this.#groups].map(

@@ -287,7 +287,9 @@ export const deletedStaysDeleted: Invariant = {
     metadata.onRow.on(({ before, change }) => {
       const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
       const start = facts === undefined ? undefined : deleted.get(facts);
-      if (facts === undefined || start === undefined || facts.unclean) return;
+      if (facts === undefined || start === undefined || facts.hasLost) return;
+      // The replica of an unclean election may have missed the request.
+      if (change.unclean) return void deleted.set(facts, Math.min(start, ...change.isr.map((id) => keptBy(id, facts))));
       const returned = change.isr.find(
         (id) => !before.isr.includes(id) && !run.isCorrupt(id) && keptBy(id, facts) < start,
       );
@@ -302,7 +304,7 @@ export const deletedStaysDeleted: Invariant = {
       // A replaced leader does not know the current ISR.
       if (named === null || state?.leader !== node || uncommitted.mayBeBehind) return;
       const facts = logs.partition(named.id, topic, partition);
-      if (facts.unclean) return;
+      if (facts.hasLost) return;
       deleted.set(facts, Math.max(start, deleted.get(facts) ?? 0));
       for (const id of [...state.isr, ...state.elr]) {
         if (run.isCorrupt(id)) continue;

@@ -72,7 +72,7 @@ export const producerState: Invariant = {
       // The checksum does not cover the version, so a bit may have flipped there. The node also ignores such a file.
       if (prefixOf(bytes) !== VERSION) return;
       const { facts, start } = replica;
-      const isInTier = facts.start === 0 && start <= Math.min(offset, facts.tierEnd) && !facts.unclean;
+      const isInTier = facts.start === 0 && start <= Math.min(offset, facts.tierEnd) && !facts.hasLost;
       if (start > 0 && !isInTier) return; // the snapshot may include producers whose batches were deleted
       const { producerEntries } = decodeVersioned(ProducerSnapshot, bytes, "refuse");
       const kept = new Map(

@@ -60,7 +60,7 @@ export const shareLock: Invariant = {
       const name = metadata.topic({ topic: "", topicId: at.topicId })?.name;
       const isIt = (row: Arrival["rows"][number]) => row.topic === name && row.partition === at.partition;
       const now = run.cluster.node(by.node).current?.broker?.inspectReplicas().partitions.find(isIt);
-      const isLost = logs.partitions.get(`${at.topicId}/${at.partition}`)?.unclean === true;
+      const isLost = logs.partitions.get(`${at.topicId}/${at.partition}`)?.hasLost === true;
       return now !== undefined && !isLost && now.start <= offset && now.epoch === arrival.rows.find(isIt)?.epoch;
     }
 
@@ -158,7 +158,7 @@ export const shareSettled: Invariant = {
     return checkAfterEvent(shares.onStored, (stored) => {
       const plan = plans.get(stored.group);
       const facts = logs.partitions.get(`${stored.topicId}/${stored.partition}`);
-      if (plan === undefined || facts === undefined || facts.compacted || facts.unclean) return;
+      if (plan === undefined || facts === undefined || facts.compacted || facts.hasLost) return;
       const progress = progressOf(shareKey(stored.group, stored));
       const countOf = (offset: number) => progress.counts.get(offset) ?? 0;
       const isDue = (offset: number) =>

@@ -70,7 +70,7 @@ export const markersDecided: Invariant = {
       const decision = transactions.decision(fact.producerId, fact.producerEpoch);
       if (decision === null) return "its coordinator has not decided";
       const { node, facts, fact: written } = decision;
-      if (facts.unclean || run.isCorrupt(node)) return null;
+      if (facts.hasLost || run.isCorrupt(node)) return null;
       if (fact.end !== null && (isSuperseded || isLost(decision)))
         if (transactions.everDecided(fact.producerId, fact.producerEpoch, fact.end)) return null;
       if (decision.end !== fact.end) return `its coordinator decided to ${decision.end} it`;
@@ -92,7 +92,7 @@ export const markersDecided: Invariant = {
         if (due.length === 0) return;
         for (const marker of due.splice(0)) {
           const { replica, fact } = marker;
-          const why = replica.facts.unclean || run.isCorrupt(replica.node) ? null : wrong(marker);
+          const why = replica.facts.hasLost || run.isCorrupt(replica.node) ? null : wrong(marker);
           if (why !== null)
             return violate(
               `node ${replica.node} writes a marker to ${fact.end ?? "end"} the transaction of producer ${fact.producerId} in epoch ${fact.producerEpoch}, at offset ${fact.base} of ${replica.name}: ${why}`,
@@ -124,7 +124,7 @@ export const stableDecided: Invariant = {
       const { node, partition, lastStable } = stable;
       const found = metadata.topic(stable);
       const facts = found === null ? undefined : logs.partitions.get(`${found.id}/${partition}`);
-      const producers = facts === undefined || facts.unclean ? undefined : open.get(facts);
+      const producers = facts === undefined || facts.hasLost ? undefined : open.get(facts);
       if (facts === undefined || producers === undefined || run.isCorrupt(node)) return;
       if (!run.cluster.node(node).isUp) return; // the node's high watermark can no longer be read
       if (lastStable > facts.committedEnd && lastStable <= facts.unreadEnd) return;

@@ -152,11 +152,11 @@ export const foundByTime: Rule = {
     }
 
     function check(log: FinalLog): void {
-      if (allowances.mayLose(log.partition)) return;
       for (const lookup of lookups.get(log.partition) ?? []) {
         const { reader, sinceMs, offset } = lookup;
         const time = log.times[offset - log.start];
         const before = missed(log, lookup);
+        if ([offset, before ?? -1].some((at) => at >= 0 && allowances.mayLose(log.partition, at))) continue;
         const what = `${log.partition.text}: ${reader} looked up timestamp ${sinceMs} and got offset ${offset}`;
         if (offset >= log.start && time !== undefined && time < sinceMs)
           return violate(`${what}, which has timestamp ${time}`);

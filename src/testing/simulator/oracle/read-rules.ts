@@ -257,10 +257,11 @@ export const lastValue: Rule = {
           if (isNew && write !== null && write.transaction === undefined) note(write, base);
         // A commit whose response was lost has succeeded if a read_committed consumer receives one of its records.
         const { committed, partition } = entry.poll;
-        if (committed === undefined || allowances.mayLose(partition)) return;
+        if (committed === undefined) return;
         const hidden = new Set(committed.hidden);
         for (const { write, offset } of observed.polled)
-          if (write?.transaction?.asked === "commit" && !hidden.has(offset)) noteCommit(write.transaction);
+          if (write?.transaction?.asked === "commit" && !hidden.has(offset) && !allowances.mayLose(partition))
+            noteCommit(write.transaction);
       } else if (entry.f === "final-log") check(entry.log);
     };
   },

@@ -30,11 +30,10 @@ export const abortedRead: Rule = {
       }
       if (entry.f !== "poll" || entry.poll.committed === undefined) return;
       const { partition, reader, committed } = entry.poll;
-      if (allowances.mayLose(partition)) return;
       const hidden = new Set(committed.hidden);
       for (const { write, offset } of observed.polled) {
         const transaction = write?.transaction;
-        if (transaction === undefined || hidden.has(offset)) continue;
+        if (transaction === undefined || hidden.has(offset) || allowances.mayLose(partition)) continue;
         const where = `${partition.text}: ${reader} got offset ${offset}`;
         if (cannotBe(transaction))
           return violate(`${where} of an uncommitted transaction: ${transactionText(transaction)}`);
@@ -62,11 +61,10 @@ export const tornTransaction: Rule = {
     return (entry) => {
       if (entry.f !== "poll" || entry.poll.committed === undefined) return;
       const { partition, reader, committed } = entry.poll;
-      if (allowances.mayLose(partition)) return;
       const skipped = new Set(committed.hidden);
       for (const { write, offset } of observed.polled) {
         const transaction = write?.transaction;
-        if (transaction === undefined) continue;
+        if (transaction === undefined || allowances.mayLose(partition)) continue;
         const hidden = skipped.has(offset);
         const where = `${partition.text}: ${reader} ${hidden ? "skipped" : "got"} offset ${offset}`;
         if (hidden && transaction.asked === "commit" && transaction.outcome === "ok")
@@ -211,11 +209,12 @@ export const copiedOnce: Rule = {
   watch({ allowances, observed }, violate) {
     /** Source partition → offset → position of the copy. */
     const copies = new Map<Partition, Map<number, string>>();
+    const targets = new Set<Partition>();
     const logs: FinalLog[] = [];
 
     function copied({ write, value, offset }: ObservedRecord, partition: Partition): void {
       const source: Source | undefined = write?.sources?.[counterOf(value) % write.writer.perBatch];
-      if (source === undefined || allowances.mayLose(source.partition)) return;
+      if (source === undefined || allowances.mayLose(source.partition) || allowances.mayLose(partition)) return;
       const location = `${partition.text} at ${offset}`;
       const of = getOrInsert(copies, source.partition, () => new Map());
       const before = getOrInsert(of, source.offset, () => location);
@@ -234,12 +233,13 @@ export const copiedOnce: Rule = {
     }
 
     return (entry) => {
-      if (entry.f === "poll" && entry.poll.committed !== undefined) {
+      if (entry.f === "write" && entry.write.sources !== undefined) targets.add(entry.write.partition);
+      else if (entry.f === "poll" && entry.poll.committed !== undefined) {
         const { partition, committed } = entry.poll;
-        if (allowances.mayLose(partition)) return;
         for (const record of observed.polled) if (!committed.hidden.includes(record.offset)) copied(record, partition);
       } else if (entry.f === "final-log") logs.push(entry.log);
-      else if (entry.f === "over" && !logs.some(({ partition }) => allowances.mayLose(partition))) {
+      else if (entry.f === "over") {
+        if (logs.some(({ partition }) => targets.has(partition) && allowances.mayLose(partition))) return;
         for (const log of logs) {
           const at = missing(log);
           if (at !== null)

@@ -12,6 +12,7 @@
 import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
+import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { AllowedLoss, Run } from "../run-types.js";
 import type { ControllerProbe } from "./controller-probe.js";
@@ -54,7 +55,7 @@ export class AllowedLosses {
       for (const loss of run.losses.get(facts.key) ?? [])
         if (epoch < loss.epoch && end > loss.end) {
           loss.end = end;
-          run.excuse?.("lost-by-election", facts.key);
+          this.#noteLoss(facts, "lost-by-election");
         }
     });
   }
@@ -66,7 +67,6 @@ export class AllowedLosses {
     const eligible = this.#lastEligible.get(facts) ?? before.replicas;
     const isAllowed = controllers.uncleanAsked || isUncleanEnabled(run.plan, image, topic);
     if (!isAllowed && !eligible.every((id) => injected.explainsLoss(id, topic, before))) return;
-    facts.unclean = true;
     run.uncleanlyLed.add(facts.name);
     run.excuse?.("unclean-election", facts.key);
     // A torn write, or a fault that was repaired, explains a report of lost records, but costs no committed record.
@@ -91,7 +91,6 @@ export class AllowedLosses {
     if (!compared.every((id) => injected.mayLackCommitted(id, topic, before))) return false;
     const from = Math.max(...[leader, ...compared].map((id) => this.#firstLacking(facts, [id])));
     if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return false;
-    facts.unclean = true;
     run.uncleanlyLed.add(facts.name);
     this.#rollBack(facts, from, change.leaderEpoch);
     return true;
@@ -111,14 +110,13 @@ export class AllowedLosses {
     if (!isAlone && waitedMs < COMPARISON_WAIT_MS[damage.isSilent ? "silent" : "discarded"]) return;
     const from = Math.max(damage.tailFrom, this.#firstLacking(facts, [leader]));
     if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return;
-    facts.unclean = true;
     run.uncleanlyLed.add(facts.name);
     run.excuse?.("uncompared-tail", facts.key);
     this.#rollBack(facts, from, change.leaderEpoch);
   }
 
   #rollBack(facts: PartitionBatches, from: number, epoch: number): void {
-    const loss = { from, end: Math.max(facts.committedEnd, facts.unreadEnd), epoch };
+    const loss = { topic: facts.topic, from, end: Math.max(facts.committedEnd, facts.unreadEnd), epoch };
     this.#allow(facts, loss, "lost-by-election");
     facts.rollBack(loss);
     for (const { id } of this.run.cluster.nodes) facts.diverged.add(id);
@@ -133,13 +131,21 @@ export class AllowedLosses {
     const left = [...change.isr, ...change.elr];
     if (members.replicas.length >= before.replicas.length) return;
     if (!areCorrupt(left) || areCorrupt([...before.isr, ...before.elr])) return;
-    const loss = { from: this.#firstLacking(facts, left), end: facts.committedEnd, epoch: change.leaderEpoch };
+    const from = this.#firstLacking(facts, left);
+    const loss = { topic: facts.topic, from, end: facts.committedEnd, epoch: change.leaderEpoch };
     this.#allow(facts, loss, "lost-by-reassignment");
   }
 
-  #allow(facts: PartitionBatches, loss: AllowedLoss, excuse: "lost-by-election" | "lost-by-reassignment"): void {
+  #allow(facts: PartitionBatches, loss: AllowedLoss, excuse: Excuse): void {
     getOrInsert(this.run.losses, facts.key, () => []).push(loss);
-    if (loss.from < loss.end) this.run.excuse?.(excuse, facts.key);
+    if (loss.from < loss.end) this.#noteLoss(facts, excuse);
+  }
+
+  #noteLoss(facts: PartitionBatches, excuse: Excuse): void {
+    facts.hasLost ||= excuse === "lost-by-election";
+    this.run.excuse?.(excuse, facts.key);
+    // The rules that depend on a coordinator's log cannot tell which partitions its loss affects.
+    if (facts.topic.startsWith("__")) this.run.excuse?.("unchecked-partition", facts.key);
   }
 
   /** The first committed offset that is not in the bucket, and that one of these nodes lacks. */

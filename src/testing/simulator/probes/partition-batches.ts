@@ -40,10 +40,10 @@ export class PartitionBatches {
   /** The committed end of tiered storage. A replica may delete or skip the records below it. */
   tierEnd = 0;
   /**
-   * Whether the partition had an unclean election. State that is derived from its records, such as the outcomes of
+   * Whether an election has lost committed records. State that is derived from the records, such as the outcomes of
    * transactions, is then no longer checked. The records themselves are.
    */
-  unclean = false;
+  hasLost = false;
   /** The leader epoch of the last `rollBack`. What earlier leaders commit no longer counts. */
   rolledBackEpoch = -1;
   /** The nodes that have not been in sync since the last `rollBack`, and may still have or serve the lost batches. */

@@ -22,8 +22,8 @@ export function producerExpiryMs({ settings }: Plan): number {
   return Number(settings["producer.id.expiration.ms"] ?? DAY_MS);
 }
 
-export function isShareStateUnclean(uncleanlyLed: ReadonlySet<string>): boolean {
-  return uncleanlyLed.size > 0 && [...uncleanlyLed].some((name) => name.startsWith(SHARE_STATE_TOPIC));
+export function isShareStateUnclean(rolledBack: ReadonlySet<string>): boolean {
+  return [...rolledBack].some((name) => name.startsWith(SHARE_STATE_TOPIC));
 }
 
 export class RunAllowances implements Allowances {
@@ -33,7 +33,7 @@ export class RunAllowances implements Allowances {
 
   /** @param clocks the brokers' clocks */
   constructor(
-    private readonly run: Pick<Run, "plan" | "uncleanlyLed" | "losses" | "highestStarts" | "excuse">,
+    private readonly run: Pick<Run, "plan" | "losses" | "highestStarts" | "excuse">,
     readonly clocks: readonly MachineClock[],
   ) {
     const { plan } = run;
@@ -61,9 +61,11 @@ export class RunAllowances implements Allowances {
 
   mayLose({ topicId, index }: Partition, offset?: number, epoch = -1): boolean {
     if (this.run.losses.size === 0) return false;
-    return (this.run.losses.get(`${topicId}/${index}`) ?? []).some(
+    const mayLose = (this.run.losses.get(`${topicId}/${index}`) ?? []).some(
       (loss) => epoch < loss.epoch && loss.from <= (offset ?? loss.from) && (offset ?? loss.from) < loss.end,
     );
+    if (mayLose && offset === undefined) this.run.excuse?.("unchecked-partition", `${topicId}/${index}`);
+    return mayLose;
   }
 
   excuse(excuse: Excuse, { number }: Partition): void {
@@ -71,7 +73,8 @@ export class RunAllowances implements Allowances {
   }
 
   mayLoseShareState(): boolean {
-    return isShareStateUnclean(this.run.uncleanlyLed);
+    const losses = [...this.run.losses.values()].flat();
+    return isShareStateUnclean(new Set(losses.filter(({ from, end }) => from < end).map(({ topic }) => topic)));
   }
 
   highestStart({ topic, index }: Partition): number {

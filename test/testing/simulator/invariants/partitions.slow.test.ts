@@ -1185,6 +1185,17 @@ describe("allowed losses", () => {
     stage.append(2, batches(1, 2));
     tellRow(stage, ELECTED);
     expect(new RunAllowances(stage.run, []).mayLose(PARTITION)).toBe(false);
+    expect(stage.probes.logs.partition(topicId, "t", 0).hasLost).toBe(false);
+  });
+
+  test("a rule counts as switched off only if it skips the whole partition", () => {
+    const stage = lagging({ "unclean.leader.election.enable": "true" });
+    tellRow(stage, ELECTED);
+    expect(stage.probes.logs.partition(topicId, "t", 0).hasLost).toBe(true);
+    const granted: string[] = [];
+    const allowances = new RunAllowances({ ...stage.run, excuse: (excuse) => void granted.push(excuse) }, []);
+    expect([allowances.mayLose(PARTITION, 1), granted]).toEqual([true, []]);
+    expect([allowances.mayLose(PARTITION), granted]).toEqual([true, ["unchecked-partition"]]);
   });
 
   test("records that the deposed leader commits after the election may be lost too", () => {
