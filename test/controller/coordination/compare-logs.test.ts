@@ -12,6 +12,7 @@ import {
 import { compareLogs } from "../../../src/controller/coordination/decide/compare-logs.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
+import { topicRules } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
@@ -25,10 +26,10 @@ type Ends = {
 
 /** A topic on brokers 1, 2 and 3, led by broker 1. */
 class Cluster extends Model {
-  constructor(minIsr = 2, partitions = 1) {
+  constructor(minIsr = 2, partitions = 1, brokers = ids(1, 2, 3)) {
     super({ "min.insync.replicas": String(minIsr) }, DEFAULT_FEATURE_LEVEL);
     this.up(1, 2, 3, 4);
-    const assignments = Array.from({ length: partitions }, (_, partition) => ({ partition, brokers: ids(1, 2, 3) }));
+    const assignments = Array.from({ length: partitions }, (_, partition) => ({ partition, brokers }));
     const topics = [{ name: "t", configs: [], partitions: -1, replicationFactor: -1, assignments }];
     this.admin({ kind: "create-topics", topics, validateOnly: false });
   }
@@ -88,7 +89,8 @@ class Cluster extends Model {
         ];
       }),
     );
-    const verdict = compareLogs(this.image, p, { reports, waitedMs, minIsr: 2 });
+    const minIsr = topicRules(this.image, "t", this.context).minIsr(p);
+    const verdict = compareLogs(this.image, p, { reports, waitedMs, minIsr });
     if (verdict.is !== "elected") return verdict.is;
     this.commit([{ kind: "partitions-changed", topicId: p.topicId, rows: [verdict.row] }]);
     return `${this.p.leader}${verdict.isTimedOut ? " after the timeout" : ""}`;
@@ -204,7 +206,8 @@ describe("a replica that was eligible until it reported a loss", () => {
     ["intact records before a range that the other lacks", [1, 10, { base: 9, next: 10 }], "2", "3"],
     ["intact records after a range that the other lacks", [1, 10, { base: 8, next: 9 }], "2", "3"],
   ])("with %s", (_, end, leader, leaderIfDiscarded) => {
-    const leaders = [afterLoss(), afterLoss("all")].map((cluster) => cluster.compare({ 2: [1, 8], 3: end }));
+    const ends: Ends = { 1: [1, 5], 2: [1, 8], 3: end };
+    const leaders = [afterLoss(), afterLoss("all")].map((cluster) => cluster.compare(ends));
     expect(leaders).toEqual([leader, leaderIfDiscarded]);
   });
 
@@ -221,7 +224,7 @@ describe("a replica that was eligible until it reported a loss", () => {
     "is re-elected with a corrupt offset range only if the other replica discarded data: %s",
     (_, discarded, leader) => {
       const cluster = afterOutage(discarded);
-      const ends: Ends = { 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
+      const ends: Ends = { 1: [1, 5], 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
       cluster.crash(3, "all");
       cluster.lose(3);
       expect(cluster.compare(ends)).toBe("3");
@@ -408,5 +411,58 @@ describe("the wait for a log comparison", () => {
     const command = { kind: "elect-leaders", type: "preferred", partitions: null } as const;
     const { results } = cluster.do(decideAdmin(cluster.image, command, cluster.context));
     expect([cluster.p.leader, results]).toMatchObject([null, [{ error: "PREFERRED_LEADER_NOT_AVAILABLE" }]]);
+  });
+});
+
+describe("a replica that may have discarded data waits for all other replicas", () => {
+  /** Broker 1 is the last in the ISR and has discarded data. The others are down, and at most 2 is in the ELR. */
+  function afterDiscard(minIsr = 2): Cluster {
+    const cluster = new Cluster(minIsr);
+    for (const id of [3, 2, 1]) cluster.fence(id);
+    cluster.crash(1, "all");
+    return cluster;
+  }
+  const unregister = (cluster: Cluster, id: number) => cluster.admin({ kind: "unregister-broker", broker: nodeId(id) });
+
+  test.each<[string, number, (cluster: Cluster) => void]>([
+    ["has discarded data too", 2, (cluster) => cluster.crash(2, "all")],
+    ["has a new disk", 2, (cluster) => (cluster.register(2, { disk: 1 }), cluster.unfence(2))],
+    ["is unregistered", 2, (cluster) => unregister(cluster, 2)],
+    ["leaves the ELR for a new setting", 2, (cluster) => (cluster.set("min.insync.replicas", "1"), cluster.crash(2))],
+    ["was never eligible", 1, (cluster) => cluster.crash(2)],
+  ])("if the second one %s, even after a clean restart", (_, minIsr, change) => {
+    const cluster = afterDiscard(minIsr);
+    change(cluster);
+    cluster.up(1);
+    const ends: Ends = { 1: [1, 8], ...(cluster.image.broker(nodeId(2))?.fenced === false && { 2: [1, 8] }) };
+    expect([cluster.p.leader, cluster.compare(ends)]).toEqual([null, "waiting"]);
+    cluster.crash(3);
+    expect(cluster.compare({ ...ends, 3: [1, 9] })).toBe("3");
+  });
+
+  test.each<[string, Ends[number], string]>([
+    ["a longer log", [1, 9], "3"],
+    ["an equal log", [1, 8], "1"],
+    ["a longer log that may have diverged", [2, 9], "1"],
+  ])("and at the timeout is still compared with a running one that has %s", (_, end, leader) => {
+    const cluster = afterDiscard();
+    cluster.crash(3);
+    expect(cluster.compare({ 1: [1, 8], 3: end }, 299_999)).toBe("waiting");
+    expect(cluster.compare({ 1: [1, 8], 3: end }, 300_000)).toBe(`${leader} after the timeout`);
+    expect(cluster.p.elr).toContain(2);
+  });
+
+  test("for five minutes, or until they are unregistered", () => {
+    expect(afterDiscard(1).compare({ 1: [1, 8] }, 299_999)).toBe("waiting");
+    expect(afterDiscard(1).compare({ 1: [1, 8] }, 300_000)).toBe("1 after the timeout");
+    const cluster = afterDiscard(1);
+    for (const id of [2, 3]) unregister(cluster, id);
+    expect(cluster.compare({})).toBe("1");
+  });
+
+  test("but leads immediately if it is the only one", () => {
+    const cluster = new Cluster(1, 1, ids(1));
+    cluster.crash(1, "all");
+    expect([cluster.p.leader, cluster.p.unchecked]).toEqual([1, undefined]);
   });
 });

@@ -2,9 +2,11 @@
  * Elects the leader of a partition whose candidate is unchecked (unchecked-replicas.ts). Every eligible replica had all
  * committed records before the crash, so of two, the longer log has them unless both are damaged. The last epoch only
  * breaks a tie, because no checksum covers it: a flipped bit could otherwise elect a log that has lost its end.
- * A former eligible replica leads only if it has records after the end of the eligible logs. Any other replica is
- * considered only if all of those have discarded data, and its log contains theirs: a higher epoch alone can lack
- * committed records.
+ * A former eligible replica leads only if it has records after the end of the eligible logs.
+ *
+ * If every eligible log that has been reported may have discarded data, all other replicas are compared too, even if
+ * only one is eligible or the wait has timed out. Such a replica leads only if its log contains theirs: a higher epoch
+ * alone can lack committed records.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
@@ -14,7 +16,7 @@ import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive } from "./context.js";
 import type { ReportedEnd } from "./elections.js";
 import { changed, elected } from "./partition-change.js";
-import { canReportEnd, comparisonPeers, formerlyEligible, mayHaveDiscarded } from "./unchecked-replicas.js";
+import { canReportEnd, eligiblePeers, formerlyEligible, isUnchecked, mayHaveDiscarded } from "./unchecked-replicas.js";
 
 /** How long an election waits for another replica. After a power loss, machines can boot minutes apart. */
 export const COMPARISON_WAIT_MS = { intact: 10_000, discarded: 300_000 } as const;
@@ -78,29 +80,30 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   // One other eligible replica is enough, because the rest may be permanently lost. Former ones are known to be
   // damaged, so none of them can stand in for another replica.
   const hasFormerEnd = (id: NodeId) => formerEnds.some((one) => one.id === id);
-  const isCompared = ends.length > 1 || ends.some(({ id }) => comparisonPeers(image, p, id).every(hasFormerEnd));
-  const longest = isCompared ? bestOf(ends, formerEnds) : [];
+  const hasPeerEnds = ({ id }: ReplicaEnd) => !isUnchecked(p, id) || eligiblePeers(image, p, id).every(hasFormerEnd);
+  const isCompared = (ends.length > 1 || ends.some(hasPeerEnds)) && bestOf(ends, formerEnds).some(canLead);
   const isDue = facts.waitedMs >= comparisonWaitMs(p);
-  if (longest.some(canLead)) {
-    if (p.unchecked?.hasDiscarded !== true || !ends.every((one) => one.hasDiscarded)) return elect(longest, longest);
-    // None is known to be complete, and an ineligible replica may have the only intact copy of the last records.
-    const compared = [...ends, ...formerEnds];
-    const others = p.replicas.filter((id) => !compared.some((one) => one.id === id) && canReportEnd(image, p, id));
-    const best = compared.filter(({ id }) => longest.includes(id));
-    const ahead = endsOf(others).filter((one) =>
-      best.every((other) => contains(one, other) && continues(p, one, other)),
-    );
-    const winners = longestOf(ahead.filter(({ id }) => canLead(id)));
-    const missing = others.filter((id) => endsOf([id]).length === 0 || !canLead(id));
-    if (missing.length > 0 && !isDue) return { is: "waiting" };
-    const chosen = winners.length > 0 ? winners : longest;
-    const decision = elect(chosen, chosen, missing.length > 0);
-    return decision.is === "elected" ? { ...decision, missing } : decision;
-  }
-  if (!isDue) return { is: "waiting" };
-  const isAvailable = ({ id }: ReplicaEnd) => canLead(id);
-  const reported = bestOf(ends.filter(isAvailable), formerEnds.filter(isAvailable));
-  return elect(reported.length > 0 ? reported : eligible, [], true);
+  if (!isCompared && !isDue) return { is: "waiting" };
+  const counts = ({ id }: ReplicaEnd) => isCompared || canLead(id);
+  const [own, former] = [ends.filter(counts), formerEnds.filter(counts)];
+  const longest = bestOf(own, former);
+  if (longest.length === 0) return elect(eligible, [], true);
+  // A process reports only what its own recovery discarded, whereas the mark survives a restart.
+  const hasDiscarded = (one: ReplicaEnd) => one.hasDiscarded === true || mayHaveDiscarded(p, one.id);
+  if (p.unchecked?.hasDiscarded !== true || !own.every(hasDiscarded))
+    return elect(longest, isCompared ? longest : [], !isCompared);
+
+  // None is known to be complete, and an ineligible replica may have the only intact copy of the last records.
+  const compared = [...own, ...former];
+  const others = p.replicas.filter((id) => !compared.some((one) => one.id === id) && canReportEnd(image, p, id));
+  const missing = others.filter((id) => endsOf([id]).length === 0 || !canLead(id));
+  if (missing.length > 0 && !isDue) return { is: "waiting" };
+  const best = compared.filter(({ id }) => longest.includes(id));
+  const ahead = endsOf(others).filter((one) => best.every((other) => contains(one, other) && continues(p, one, other)));
+  const winners = longestOf(ahead.filter(({ id }) => canLead(id)));
+  const chosen = winners.length > 0 ? winners : longest;
+  const decision = elect(chosen, isCompared ? chosen : [], !isCompared || missing.length > 0);
+  return decision.is === "elected" ? { ...decision, missing } : decision;
 }
 
 type ReplicaEnd = ReportedEnd & { readonly id: NodeId };

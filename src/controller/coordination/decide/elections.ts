@@ -9,7 +9,7 @@ import type { MetadataRecord, PartitionChange } from "../../metadata/records.js"
 import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
 import { isAlive, laggingMessage, mustKeepLeader, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected, topicRules } from "./partition-change.js";
-import { comparisonPeers } from "./unchecked-replicas.js";
+import { needsComparison } from "./unchecked-replicas.js";
 
 export function decideElections(
   image: ClusterImage,
@@ -77,7 +77,7 @@ function toPreferred(
   if (!p.isr.includes(preferred) || !isAlive(image, preferred)) return "PREFERRED_LEADER_NOT_AVAILABLE";
   if (conditionOf(p, preferred) !== "online") return "PREFERRED_LEADER_NOT_AVAILABLE";
   // A replica that has crashed may lack committed records, so only a log comparison elects it.
-  if (comparisonPeers(image, p, preferred).length > 0) return "PREFERRED_LEADER_NOT_AVAILABLE";
+  if (needsComparison(image, p, preferred)) return "PREFERRED_LEADER_NOT_AVAILABLE";
   return changed(p, { isr: p.isr, elr: p.elr, leader: preferred }) ?? "ELECTION_NOT_NEEDED";
 }
 

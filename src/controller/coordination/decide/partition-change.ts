@@ -7,7 +7,7 @@ import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import { conditionOf, withoutAwaited } from "../../metadata/replica-disk-condition.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
-import { comparisonPeers, isUnchecked, uncheckedAfter, withMarks, type MarkChange } from "./unchecked-replicas.js";
+import { isUnchecked, needsComparison, uncheckedAfter, withMarks, type MarkChange } from "./unchecked-replicas.js";
 
 export interface NextPartition extends MarkChange {
   readonly isr: readonly NodeId[];
@@ -121,7 +121,7 @@ function chosen(p: PartitionImage, isr: readonly NodeId[], elr: readonly NodeId[
 }
 
 function mustCompare(p: PartitionImage, id: NodeId, { image, unclean, checked }: LeaderRules): boolean {
-  return !unclean && checked?.includes(id) !== true && comparisonPeers(image, p, id).length > 0;
+  return !unclean && checked?.includes(id) !== true && needsComparison(image, p, id);
 }
 
 /**

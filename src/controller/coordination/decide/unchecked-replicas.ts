@@ -60,26 +60,33 @@ export function uncheckedAfter(
   const eligible = [...next.isr, ...next.elr];
   const former = next.forgetsFormer === true ? [] : formerlyEligible(p);
   const isFormer = (id: NodeId) => (id === lost || former.includes(id)) && !eligible.includes(id);
-  // An only eligible replica has nothing to be compared with, and no other becomes eligible until it leads. Without
-  // any, all logs are compared (elections.ts).
-  if (eligible.length === 0 || (eligible.length === 1 && !p.replicas.some(isFormer))) return {};
+  // Without an eligible replica, all logs are compared (elections.ts).
+  if (eligible.length === 0 || p.replicas.length === 1) return {};
   const stays = (id: NodeId) => isUnchecked(p, id) && mayBeUnchecked(next, id) && !checked.includes(id);
   const isNew = (id: NodeId) => id === crashed?.id && mayBeUnchecked(next, id);
   const replicas = p.replicas.filter((id) => stays(id) || isNew(id) || isFormer(id));
   const hasDiscarded = (id: NodeId) =>
     (mayHaveDiscarded(p, id) && replicas.some(stays)) || (crashed?.hasDiscarded === true && isNew(id));
   const intact = replicas.filter((id) => !hasDiscarded(id));
-  return replicas.length === 0 ? {} : uncheckedReplicas(replicas, intact.length < replicas.length, intact);
+  const hasAnyDiscarded = intact.length < replicas.length;
+  // An only eligible replica that discarded nothing has no peer, and no other becomes eligible until it leads.
+  const hasPeers = hasAnyDiscarded || eligible.length > 1 || replicas.some(isFormer);
+  return replicas.length > 0 && hasPeers ? uncheckedReplicas(replicas, hasAnyDiscarded, intact) : {};
 }
 
 /**
- * Returns the replicas with which `id` must be compared before it leads: the other eligible replicas, or else the
- * former ones. Empty if the replica is checked, or if no comparison is possible.
+ * Whether `id` may lead only after a log comparison. A replica that may have discarded data needs one with any other
+ * replica, so that no change of the ISR or ELR ends its wait.
  */
-export function comparisonPeers(image: ClusterImage, p: PartitionImage, id: NodeId): readonly NodeId[] {
-  if (!isUnchecked(p, id)) return [];
+export function needsComparison(image: ClusterImage, p: PartitionImage, id: NodeId): boolean {
+  if (!isUnchecked(p, id) || !canReportEnd(image, p, id)) return false;
+  const peers = mayHaveDiscarded(p, id) ? p.replicas : eligiblePeers(image, p, id);
+  return peers.some((other) => other !== id && canReportEnd(image, p, other));
+}
+
+/** Returns the other eligible replicas that can report their log ends, or else the former ones. */
+export function eligiblePeers(image: ClusterImage, p: PartitionImage, id: NodeId): readonly NodeId[] {
   const canReport = (one: NodeId) => canReportEnd(image, p, one);
-  if (!canReport(id)) return [];
   const eligible = [...p.isr, ...p.elr].filter((other) => other !== id && canReport(other));
   return eligible.length > 0 ? eligible : formerlyEligible(p).filter(canReport);
 }
