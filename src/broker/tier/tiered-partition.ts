@@ -134,13 +134,14 @@ export class TieredPartition implements LedPartition {
     return (await this.#currentLeader()?.discard(generation, timeoutMs)) ?? false;
   }
 
-  /** For a deletion that cannot wait for the end of an outage. @returns how much of the log below `end` may go */
+  /** Only a nearly full disk cannot wait for the end of an outage. @returns how much of the log below `end` may go */
   async confirmUploaded(end: number): Promise<number> {
-    const isKnown = await this.#checkUrgently(end, end);
+    const outcome = await this.#checkUrgently(end);
+    const isKnown = outcome === "checked" || (outcome === "outage" && this.replica.log.space.level !== "ample");
     return this.#closed || !isKnown ? 0 : Math.min(end, presentEnd(this.row, this.#objects));
   }
 
-  /** The end of the uploaded records that a follower need not have. Null until their objects are listed. */
+  /** The end of the uploaded records that a follower need not have. Null until their objects are checked. */
   skippableEnd(): number | null {
     const { clock } = this.world;
     const check = this.#skipCheck;
@@ -148,8 +149,8 @@ export class TieredPartition implements LedPartition {
     if (check !== null && clock.nowMs() - check.endedMs < SKIP_CHECK_VALID_MS[check.isKnown ? "known" : "failed"])
       return check.isKnown ? presentEnd(this.row, this.#objects) : 0;
     this.#skipCheck = "running";
-    const checking = this.#checkUrgently(0, this.row.end).then((isKnown) => {
-      this.#skipCheck = { endedMs: clock.nowMs(), isKnown };
+    const checking = this.#checkUrgently(this.row.end).then((outcome) => {
+      this.#skipCheck = { endedMs: clock.nowMs(), isKnown: outcome === "checked" };
     });
     this.world.own(checking, "checking objects for a follower");
     return null;
@@ -236,18 +237,18 @@ export class TieredPartition implements LedPartition {
     if (loss !== null) throw new ObjectStoreError("missing", loss.detail);
   }
 
-  /** @returns false if the check has failed although the bucket is reachable, so that nothing is known */
-  async #checkUrgently(deletedEnd: number, listedEnd: number): Promise<boolean> {
+  /** Checks the objects of the local segments below `end`. @returns "failed" if the bucket answers other requests */
+  async #checkUrgently(end: number): Promise<"checked" | "failed" | "outage"> {
     const { bucket, path } = this.remote;
     const { get, list } = bucket.counts;
     let silences = 0;
     const check = async () => {
       for (let attempts = 0; attempts < URGENT_ATTEMPTS && silences < 2; attempts++) {
-        const error = await this.#checkObjects(deletedEnd, listedEnd).catch(storeError);
-        if (error === undefined) return true;
-        if (error.code === "no-bucket" || (await bucket.answersReads(path))) return false;
+        const error = await this.#checkObjects(end, end).catch(storeError);
+        if (error === undefined) return "checked";
+        if (error.code === "no-bucket" || (await bucket.answersReads(path))) return "failed";
       }
-      return true;
+      return "outage";
     };
     const checking = this.parts.slots.verify.run(check);
     while (silences < 2) {
@@ -257,7 +258,13 @@ export class TieredPartition implements LedPartition {
       silences = get.bytes + list.requests === responses ? silences + 1 : 0;
     }
     this.onObjects({ is: "check-failed" });
-    return true;
+    // One stalled request, or a wait for a slot, is as silent as an outage.
+    for (let attempts = 0; attempts < URGENT_ATTEMPTS; attempts++) {
+      const answers = await within(this.world.clock, SILENCE_MS, bucket.answersReads(path), "late" as const);
+      if (answers === "late") break;
+      if (answers) return "failed";
+    }
+    return "outage";
   }
 
   /** @param deletedEnd the segments below this offset are about to be deleted. @throws ObjectStoreError */

@@ -58,7 +58,7 @@ test("a reassignment needs no bucket (KAFKA-16105), and keeps the backlog (Aiven
   await stage.until("all is uploaded", () => stage.row.end === 20);
   const heal = stage.bucket.inject({ outage: "fail" });
   await stage.moveTo(2);
-  expect([await stage.offsetOf(-2), await stage.offsetOf(-4)]).toEqual([0, 20]);
+  expect([await stage.offsetOf(-2), await stage.offsetOf(-4)]).toEqual([0, 0]); // unchecked records are copied
   expect(await stage.write(1, { producer })).toBe(0);
   heal();
   expect(await stage.read()).toEqual(range(0, 21));

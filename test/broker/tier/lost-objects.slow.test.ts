@@ -1,33 +1,12 @@
 /** The bucket loses objects, or rejects some of them, while the brokers still have the records. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { decodeDocument, type Documents, encodeDocument } from "../../../src/broker/tier/object-formats.js";
 import { headersOf } from "../../../src/broker/tier/select-batches.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
+import type { BucketFault } from "../../../src/testing/sim-host/bucket.js";
+import { damage, expectReadableFromBucket, KEPT, OFFLOADED, uploaded } from "./damaged-bucket.js";
 import { range, T0, TieredStage } from "./tiered-stage.js";
-
-const KEPT = { "local.retention.bytes": "-2" };
-const OFFLOADED = { "local.retention.bytes": "1" };
-
-async function uploaded(stage: TieredStage, count: number): Promise<void> {
-  const last = await stage.write(count);
-  await stage.until("the closed segments are uploaded", () => stage.row.end > last - 4);
-  await stage.sim.sleep(500);
-}
-
-function damage({ bucket }: TieredStage, keys: readonly string[], how: "remove" | "shorten"): void {
-  expect(keys).not.toEqual([]);
-  for (const key of keys)
-    if (how === "remove") bucket.objects.delete(key);
-    else bucket.objects.set(key, bucket.objects.get(key)?.subarray(0, -1) ?? new Uint8Array(0));
-}
-
-async function expectReadableFromBucket(stage: TieredStage, ids = [1, 2, 3]): Promise<void> {
-  for (const id of ids) await stage.offloaded(id);
-  await stage.restart(); // empties the caches
-  expect(stage.keys(".state")).not.toEqual([]);
-  expect(await stage.read()).toEqual(range(0, stage.replica().log.end));
-}
 
 test.each([
   ["remove", ""],
@@ -175,7 +154,31 @@ test("a reassignment copies the records that the bucket has lost", async () => {
   await expectReadableFromBucket(stage, [2]);
 });
 
-test("a follower that was down does not discard the last copy to catch up", async () => {
+test.each([
+  ["stalls", { outage: "hang", when: ({ key }) => key.endsWith(".manifest") }],
+  ["meets a silent bucket", { outage: "hang" }],
+  ["meets a failing bucket", { outage: "fail" }],
+] satisfies [string, BucketFault][])("a reassignment copies the local records if their check %s", async (_, fault) => {
+  const stage = await TieredStage.make(KEPT, [1], { "kontiki.remote.log.delete.delay.ms": "900000" });
+  await uploaded(stage, 13);
+  damage(stage, stage.keys(".log"), "remove");
+  const heal = stage.bucket.inject(fault);
+  await stage.moveTo(2);
+  heal();
+  await stage.alter(OFFLOADED);
+  await expectReadableFromBucket(stage, [2]);
+});
+
+test("a reassignment copies the records whose index is truncated", async () => {
+  const stage = await TieredStage.make(KEPT, [1], { "kontiki.remote.log.delete.delay.ms": "900000" });
+  await uploaded(stage, 13);
+  damage(stage, stage.keys(".index"), "shorten");
+  await stage.moveTo(2);
+  await stage.alter(OFFLOADED);
+  await expectReadableFromBucket(stage, [2]);
+});
+
+test.each([false, true])("a returning follower does not discard the last copy (outage: %s)", async (isOutage) => {
   const stage = await TieredStage.make(KEPT, [1, 2]);
   await uploaded(stage, 9);
   stage.cluster.node(2).stop();
@@ -184,7 +187,10 @@ test("a follower that was down does not discard the last copy to catch up", asyn
   await uploaded(stage, 8);
   await stage.offloaded(1);
   damage(stage, stage.keys(".log"), "remove");
+  if (isOutage) stage.bucket.inject({ outage: "fail" });
   stage.cluster.node(2).start();
+  await stage.sim.sleep(20_000);
+  stage.bucket.heal();
   await stage.sim.sleep(90_000);
   expect(stage.replica(2).log.start).toBe(0);
   expect(stage.services(2).tier.status(stage.replica(2))?.lasting?.detail).toContain("keeps offsets 0 to 3");
@@ -192,13 +198,21 @@ test("a follower that was down does not discard the last copy to catch up", asyn
   await stage.inSync(2);
 });
 
-test("an urgent local deletion spares segments lost from the bucket; only in an outage it trusts metadata", async () => {
+test("only a nearly full disk in an outage deletes segments unchecked, and it spares known losses", async () => {
   const stage = await TieredStage.make(KEPT, [1, 2]);
   for (const count of [5, 4, 4]) await uploaded(stage, count);
   const confirmed = () => stage.services(2).tier.confirmUploaded(stage.replica(2), 12);
   const heal = stage.bucket.inject({ outage: "hang" });
+  expect(await confirmed()).toBe(0);
+  // Only this log sees the level, so the broker deletes nothing by itself.
+  const { log } = stage.replica(2);
+  const space = new Proxy(log.space, { get: (real, name) => (name === "level" ? "near" : (real as never)[name]) });
+  vi.spyOn(log, "space", "get").mockReturnValue(space);
   expect(await confirmed()).toBe(12);
   heal();
+  const resume = stage.bucket.inject({ outage: "hang", when: ({ key }) => key.endsWith(".manifest") });
+  expect(await confirmed()).toBe(0);
+  resume();
   await stage.sim.sleep(2_000);
   stage.bucket.inject({ outage: "deny", when: ({ op }) => op === "put" });
   damage(stage, stage.keys(".log").slice(1, 2), "remove");
