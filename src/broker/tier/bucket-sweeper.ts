@@ -1,14 +1,15 @@
 /** The only code that deletes a partition's objects. The cleaner decides when, and by which metadata. */
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
-import { alignmentMarker, type TierRow, type TierTable } from "../../controller/metadata/tier-table.js";
+import { alignmentMarker, rowOf, type TierRow, type TierTable } from "../../controller/metadata/tier-table.js";
 import { assert } from "../../platform/base/assert.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { BucketClaims } from "./bucket-claims.js";
 import { type Bucket, storeError } from "./bucket.js";
 import { ROUNDS_PER_DELAY } from "./cleaner-state.js";
-import { findGarbage, sweptBelow } from "./find-garbage.js";
-import { parseKey } from "./object-formats.js";
+import { findGarbage, isReferenced, sweptBelow } from "./find-garbage.js";
+import { generationOf, parseKey } from "./object-formats.js";
 import { RemoteLog } from "./remote-log.js";
+import { unlessLost } from "./restore/search-bucket.js";
 
 /** Unchanged partitions are swept this often, for writes of a stale leader that arrived late. A day by default. */
 const FULL_SWEEP_ROUNDS = 96 * ROUNDS_PER_DELAY;
@@ -66,25 +67,35 @@ export class BucketSweeper {
     this.#state = "sweeping";
     for (const [prefix] of tombstones.entries())
       if (this.#mayDelete) await this.#sweepTombstone(prefix).catch(storeError);
-    for (const { prefix, rows, sources } of topics.values())
+    for (const [topicId, { prefix, rows, sources }] of topics.entries())
       for (const [partition, row] of rows.entries()) {
         // Inherited objects are not even listed until they are claimed.
         const inherited = sources?.isClaimed === true ? row.inherited : [];
         const remote = new RemoteLog(this.bucket, prefix, Number(partition), inherited);
         const swept = this.#swept.get(sweptKey(remote));
         if (this.#mayDelete && (swept?.manifest !== row.manifest || swept.start !== row.start))
-          await this.#sweepPartition(remote, row, swept?.below ?? 0).catch(storeError);
+          await this.#sweepPartition(topicId, remote, row, swept?.below ?? 0).catch(storeError);
       }
     this.#state = "idle";
   }
 
-  async #sweepPartition(remote: RemoteLog, row: TierRow, below: number): Promise<void> {
+  async #sweepPartition(topicId: string, remote: RemoteLog, row: TierRow, below: number): Promise<void> {
     if (row.manifest === null) return;
     // The committed start may be higher than the manifest's, and a full bucket accepts no new manifest.
     const manifest = { ...(await remote.read(row.manifest, "manifest")), row };
     if ((await this.#remove(keysOf(remote.objectsAfterRestore()))) === null) return;
-    if ((await this.#remove(findGarbage(remote, manifest, below))) !== null)
+    const isSpared = (key: string) => this.#isAdopted(topicId, remote, row, parseKey(key)?.id ?? "");
+    if ((await this.#remove(findGarbage(remote, manifest, below), isSpared)) !== null)
       this.#swept.set(sweptKey(remote), { manifest: row.manifest, start: row.start, below: sweptBelow(manifest) });
+  }
+
+  /** A rebuilt list references garbage of the `swept` row if the bucket has lost the committed copy of its records. */
+  async #isAdopted(topicId: string, remote: RemoteLog, swept: TierRow, id: string): Promise<boolean> {
+    const tier = this.coordination.image.tiers.topics.get(topicId);
+    if (tier?.prefix !== remote.prefix || generationOf(id) > swept.generation) return false;
+    const row = rowOf(tier, remote.partition);
+    const manifest = await unlessLost(remote.manifest(row));
+    return manifest !== null && (await unlessLost(isReferenced(remote, { ...manifest, row }, id))) === true;
   }
 
   async #sweepTombstone(prefix: string): Promise<void> {
@@ -101,10 +112,11 @@ export class BucketSweeper {
   }
 
   /** @returns the number of removed objects, or null if deletion was suspended meanwhile */
-  async #remove(keys: AsyncIterable<string>): Promise<number | null> {
+  async #remove(keys: AsyncIterable<string>, isSpared?: (key: string) => Promise<boolean>): Promise<number | null> {
     const batch: string[] = [];
     let count = 0;
     const flush = async () => {
+      if (isSpared !== undefined) for (const key of batch.splice(0)) if (!(await isSpared(key))) batch.push(key);
       // A restore may have begun since this round's claim.
       if (batch.length > 0 && (await this.claims.findForeign()).length > 0) this.stop();
       if (!this.#mayDelete) return false;

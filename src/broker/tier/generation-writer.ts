@@ -28,13 +28,15 @@ const OBJECT_BYTES = 4 * BLOCK_BYTES;
 /** Reads and verifies up to one block of the offsets [from, upTo). */
 export type ReadBlock = (from: number, upTo: number) => Promise<ReadRecords>;
 
-/** The offsets [base, next) of a local segment. */
-export interface LocalPiece {
+/** The offsets [base, next) of a local segment, or of one in the bucket. */
+export interface Piece {
   readonly base: number;
   readonly next: number;
-  /** The size of the whole segment. */
+  /** The size of the whole segment, or Infinity if it is unknown. */
   readonly bytes: number;
   readonly lastAppendMs: number;
+  /** The id of the segment in the bucket that is copied. */
+  readonly storedId?: string;
 }
 
 /** The content of a data object. */
@@ -72,7 +74,7 @@ export class GenerationWriter {
   }
 
   /** Starts writing the piece's batches. */
-  async segment(piece: LocalPiece, position: number, read: ReadBlock): Promise<SegmentEntry> {
+  async segment(piece: Piece, position: number, read: ReadBlock): Promise<SegmentEntry> {
     const { base, next, lastAppendMs: appendedMs } = piece;
     const id = this.idOf(base);
     const blocks: BlockEntry[] = [];
@@ -109,7 +111,7 @@ export class GenerationWriter {
     throw new ObjectStoreError("unavailable", `the bucket accepted ${key}, but does not list it with the right size`);
   }
 
-  async #dataObject(key: string, number: number, { base, next, bytes }: LocalPiece, read: ReadBlock): Promise<Filled> {
+  async #dataObject(key: string, number: number, { base, next, bytes }: Piece, read: ReadBlock): Promise<Filled> {
     const { buffer, lease, release } = await this.#takeBuffer(bytes);
     try {
       const object = new DataObject(number, buffer);

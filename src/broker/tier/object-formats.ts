@@ -120,6 +120,13 @@ export function spanOf(parts: readonly Span[]): Span {
   return span;
 }
 
+/** Ends a segment at `end`. Its size is then unknown, and omitting it only retains more. */
+export function cutSegment(segment: SegmentEntry, end: number): SegmentEntry {
+  return segment.next <= end
+    ? segment
+    : { ...segment, next: end, recordsEnd: Math.min(segment.recordsEnd, end), bytes: 0 };
+}
+
 /** The checksum covers the key, so that an object is never mistaken for another. */
 const checksumOf = (key: string, bytes: Uint8Array) => crc32c(bytes.subarray(4), crc32c(Buffer.from(key)));
 

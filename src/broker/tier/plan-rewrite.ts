@@ -4,7 +4,7 @@
  */
 import type { BlockSource } from "./block-cache.js";
 import { findLoss, findLostSegment } from "./find-loss.js";
-import type { Manifest, SegmentList } from "./object-formats.js";
+import { cutSegment, type Manifest, type SegmentList } from "./object-formats.js";
 import { type PlanParts, rejectDivergence } from "./plan-extension.js";
 import { rebuildList } from "./rebuild-list.js";
 import type { RemoteLog } from "./remote-log.js";
@@ -24,14 +24,23 @@ export async function planRewrite(parts: PlanParts, { replica, remote, row }: Bl
     throw new UploadStopped(`${loss.detail}, and later manifests exist: run "kontiki tier restore --dry-run"`);
   const lostFrom = loss === null || loss.kind === "state" ? row.end : Math.max(localStart, loss.base);
   const manifest = await unlessLost(remote.manifest(row)); // the cache may still have it
-  const list =
-    (manifest && (await unlessLost(listUpTo(remote, manifest, lostFrom)))) ??
-    (await rebuildList(remote, row, lostFrom));
+  const intact = manifest && (await unlessLost(listUpTo(remote, manifest, lostFrom)));
+  // A rebuild also reads garbage, whose loss must not be recorded in `remote`.
+  const list = intact ? { ...intact, copyFrom: Infinity } : await rebuildList(remote.asOf(row), row, lostFrom);
   // Replicas roll at different offsets, so a segment can continue in the local log.
   const shared = list.segments.find(({ base, next }) => base < lostFrom && lostFrom < next && next <= row.end);
   const isWhole = shared !== undefined && (await findLostSegment(remote, [shared], Infinity)) === null;
   const from = isWhole ? shared.next : lostFrom;
-  const pieces = log.segments
+  const copies = list.segments
+    .filter(({ base }) => base >= list.copyFrom && base < from)
+    .map(({ id, base, next, appendedMs }) => ({
+      base,
+      next: Math.min(next, from),
+      bytes: Infinity,
+      lastAppendMs: appendedMs,
+      storedId: id,
+    }));
+  const local = log.segments
     .filter(({ base, next }) => next > from && base < row.end)
     .map(({ base, next, bytes, lastAppendMs }) => ({
       base: Math.max(base, from),
@@ -45,14 +54,18 @@ export async function planRewrite(parts: PlanParts, { replica, remote, row }: Bl
     { topic, partition, from, to: row.end },
     from < row.end ? "uploading records again from the local log" : "writing a new manifest to replace lost objects",
   );
-  return { replaced: row, start: row.start, end: row.end, kept: cutAt(list, from), pieces, state: "new" };
+  const kept = cutAt(list, Math.min(from, list.copyFrom));
+  return { replaced: row, start: row.start, end: row.end, kept, pieces: [...copies, ...local], state: "new" };
 }
 
 function cutAt({ pages, segments, endPosition }: SegmentList, end: number): SegmentList {
-  const kept = segments
-    .filter(({ base }) => base < end)
-    .map((one) => ({ ...one, next: Math.min(one.next, end), recordsEnd: Math.min(one.recordsEnd, end) }));
-  return { pages, segments: kept, endPosition: segments[kept.length]?.position ?? endPosition };
+  const kept = segments.filter(({ base }) => base < end).map((one) => cutSegment(one, end));
+  const last = kept.at(-1);
+  return {
+    pages,
+    segments: kept,
+    endPosition: last ? last.position + last.bytes : (segments[0]?.position ?? endPosition),
+  };
 }
 
 /** The pages below `end`, followed by the segments around it. */

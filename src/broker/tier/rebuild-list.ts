@@ -1,34 +1,44 @@
 /** Rebuilds a lost list of segments from their indexes. Calls may throw ObjectStoreError and UploadStopped. */
 import type { TierRow } from "../../controller/metadata/tier-table.js";
 import { findLostSegment } from "./find-loss.js";
-import { generationOf, type SegmentEntry, type SegmentList, spanOf } from "./object-formats.js";
+import { cutSegment, generationOf, type SegmentEntry, type SegmentList, spanOf } from "./object-formats.js";
 import type { RemoteLog } from "./remote-log.js";
 import { fingerprint } from "./restore/compare-histories.js";
 import { unlessLost } from "./restore/search-bucket.js";
 import { UploadStopped } from "./tier-problems.js";
 
+export interface RebuiltList extends SegmentList {
+  /**
+   * The segments from this offset on must be copied to new keys. The first may be garbage, whose deletion cannot be
+   * recalled, or is older than its predecessor. The others follow, because generations must rise with offsets.
+   */
+  readonly copyFrom: number;
+}
+
 /**
  * Lists the segments from the row's start to at least `end`. The bucket also has abandoned uploads, whose records may
  * differ after an unclean election, so overlapping segments must agree.
  */
-export async function rebuildList(remote: RemoteLog, row: TierRow, end: number): Promise<SegmentList> {
+export async function rebuildList(remote: RemoteLog, row: TierRow, end: number): Promise<RebuiltList> {
   const run: SegmentEntry[] = [];
   /** The run has no gap and no conflict from this offset on. */
   let from = row.start;
-  for (const segment of end > row.start ? await indexedSegments(remote, row, end) : []) {
+  const found = end > row.start ? await indexedSegments(remote, row, end) : [];
+  const redundant = redundantIds(found, row.start, end);
+  for (const segment of found) {
     if (segment.next <= from || (await findLostSegment(remote, [segment], Infinity)) !== null) continue;
+    if (redundant.has(segment.id) && (await unlessLost(readBlocks(remote, segment))) === null) continue;
     const last = run.at(-1);
     const next = last?.next ?? from;
     const overlaps = last !== undefined && segment.base < next;
     const agrees = !overlaps || (await haveSameRecords(remote, last, segment));
     if (agrees && segment.next <= next) continue;
-    if (!agrees || segment.base > next || (last !== undefined && generationOf(segment.id) < generationOf(last.id))) {
+    if (!agrees || segment.base > next) {
       from = agrees ? segment.base : Math.max(next, segment.next);
       run.length = 0;
     } else if (overlaps) {
       run.pop();
-      const recordsEnd = Math.min(last.recordsEnd, segment.base);
-      if (last.base < segment.base) run.push({ ...last, next: segment.base, recordsEnd });
+      if (last.base < segment.base) run.push(cutSegment(last, segment.base));
     }
     if (agrees) run.push(segment);
   }
@@ -40,7 +50,31 @@ export async function rebuildList(remote: RemoteLog, row: TierRow, end: number):
     );
   let endPosition = 0;
   const segments = run.map((segment) => ({ ...segment, position: (endPosition += segment.bytes) - segment.bytes }));
-  return { pages: [], segments, endPosition };
+  const copied = run.find(({ id }, i) => redundant.has(id) || generationOf(id) < generationOf(run[i - 1]?.id ?? id));
+  return { pages: [], segments, endPosition, copyFrom: copied?.base ?? Infinity };
+}
+
+/** The segments whose offsets in [start, end) are all in other segments too. The lost list may have omitted them. */
+function redundantIds(segments: readonly SegmentEntry[], start: number, end: number): ReadonlySet<string> {
+  const ids = new Set<string>();
+  let earlierEnd = start;
+  for (const [i, { id, base, next }] of segments.entries()) {
+    const neededEnd = Math.min(next, end);
+    let coveredEnd = Math.max(base, earlierEnd);
+    for (let j = i + 1; coveredEnd < neededEnd; j++) {
+      const other = segments[j];
+      if (other === undefined || other.base > coveredEnd) break;
+      coveredEnd = Math.max(coveredEnd, other.next);
+    }
+    if (coveredEnd >= neededEnd) ids.add(id);
+    earlierEnd = Math.max(earlierEnd, next);
+  }
+  return ids;
+}
+
+/** Verifies the checksums, so that a corrupt segment is not preferred to an intact one. */
+async function readBlocks(remote: RemoteLog, { id }: SegmentEntry): Promise<void> {
+  for (const entry of await remote.read(id, "index")) await remote.download({ id, entry });
 }
 
 /** In offset order, and then oldest first. */

@@ -4,14 +4,17 @@ import { assert } from "../../platform/base/assert.js";
 import { offset } from "../../platform/base/branded-id-types.js";
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { MemoryPool } from "../../platform/world/memory-backpressure-pool.js";
+import { ObjectStoreError } from "../../platform/world/object-store.js";
 import type { ReadRecords } from "../log/read/read-records.js";
 import { AwaitsRepair } from "../log/partition-log.js";
 import { encodeResumePoint } from "../log/resume-point.js";
 import { isCorruption, onCorruption, readIntact } from "../replication/leader/corrupt-batch-read-handling.js";
+import { inMemory } from "../replication/leader/tiered-reads.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { BlockSource } from "./block-cache.js";
-import { GenerationWriter, type LocalPiece } from "./generation-writer.js";
+import { GenerationWriter, type Piece } from "./generation-writer.js";
 import { BLOCK_BYTES, type Manifest, type SegmentList, spanOf, type TopicDescription } from "./object-formats.js";
+import { headersOf } from "./select-batches.js";
 import { UploadStopped } from "./tier-problems.js";
 import { uploadPauseMs } from "./upload-pause-ms.js";
 
@@ -30,8 +33,8 @@ export interface UploadPlan {
   readonly end: number;
   /** The segments that stay in the bucket. */
   readonly kept: SegmentList;
-  /** The local records that follow them, up to `end`. */
-  readonly pieces: readonly LocalPiece[];
+  /** The records that follow them, up to `end`. */
+  readonly pieces: readonly Piece[];
   /** The leader epochs and producer state at `end`. */
   readonly state: "new" | { readonly id: string | null };
 }
@@ -61,7 +64,9 @@ export class Uploader {
 
   /** Whether another attempt can succeed and be committed. */
   get isCurrent(): boolean {
-    return !this.#isObsolete && this.source.row.generation === this.plan.replaced.generation;
+    const { generation, start } = this.source.row;
+    const copiesDeleted = this.plan.pieces.some(({ storedId, next }) => storedId !== undefined && next <= start);
+    return !this.#isObsolete && !copiesDeleted && generation === this.plan.replaced.generation;
   }
 
   /** The most objects that were stored at any time. */
@@ -127,7 +132,9 @@ export class Uploader {
     const segments = kept.segments.filter(({ next }) => next > start);
     let { endPosition } = kept;
     for (const piece of pieces) {
-      const entry = await this.#writer.segment(piece, endPosition, this.#read);
+      const { storedId } = piece;
+      const read = storedId === undefined ? this.#read : this.#readStored.bind(this, storedId);
+      const entry = await this.#writer.segment(piece, endPosition, read);
       assert(entry.base >= (segments.at(-1)?.next ?? 0), "segments do not overlap");
       segments.push(entry);
       endPosition += entry.bytes;
@@ -157,6 +164,29 @@ export class Uploader {
     await this.#pace(bytesTotal(read.parts));
     return read;
   };
+
+  async #readStored(id: string, from: number, upTo: number): Promise<ReadRecords> {
+    const { remote, row } = this.source;
+    if (!this.isLeading()) throw new UploadStopped();
+    try {
+      const entry = (await remote.read(id, "index")).find(({ next }) => next > from);
+      if (entry === undefined) return inMemory([], from, upTo);
+      // The segment may be garbage, whose loss must not be recorded in `remote`.
+      const { batches, aborted } = await remote.asOf(row).download({ id, entry });
+      const cut = [...headersOf(batches)].find(([{ baseOffset }]) => baseOffset >= upTo)?.[1];
+      await this.#pace(batches.length);
+      return { ...inMemory([batches.subarray(0, cut)], from, Math.min(entry.next, upTo)), aborted };
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError)) throw error;
+      // If the cleaner has deleted it, the next plan uses the other copy.
+      if (error.code === "missing") throw new UploadStopped();
+      if (error.code !== "corrupt") throw error;
+      throw new UploadStopped(
+        `${error.message}: restore that object, or delete the records below offset ${upTo}`,
+        upTo,
+      );
+    }
+  }
 
   async #pace(bytes: number): Promise<void> {
     const { replica, remote } = this.source;
