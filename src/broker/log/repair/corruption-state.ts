@@ -75,6 +75,11 @@ class MutableCorruptionState {
     this.#expireTorn();
   }
 
+  ruleOutTornBelow(to: number): void {
+    this.tornFrom = Math.max(this.tornFrom ?? Infinity, to);
+    this.#expireTorn();
+  }
+
   /** Deleted offsets are never repaired, and the records appended after them must not be mistaken for a torn write. */
   #expireTorn(): void {
     const from = this.tornFrom ?? Infinity;

@@ -105,6 +105,11 @@ export class LogRepair {
     return torn === undefined ? null : Math.max(torn.base, start);
   }
 
+  /** Treats the ranges that begin below `to` as corruption of committed batches, which is never truncated. */
+  ruleOutTornBelow(to: number): void {
+    this.parts.state.corruption.ruleOutTornBelow(to);
+  }
+
   /** If the file with the log start offset is missing, the end of its offsets. */
   get missingOldestEnd(): number | null {
     const { start } = this.parts.state;

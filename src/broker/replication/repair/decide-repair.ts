@@ -27,6 +27,8 @@ export interface RepairFacts {
   /** Why this replica cannot replace its batches, whatever the others have. */
   readonly failure: "no-space" | "unreadable" | "unlocated" | null;
   readonly highWatermark: number;
+  /** The compaction mark. Only committed offsets lie below it. */
+  readonly compactedTo: number;
   /** The bucket has the offsets below this one. */
   readonly tieredEnd: number;
   /** The first corrupt offset that may be a torn write. An elected replica does not lead until there is none. */
@@ -59,6 +61,8 @@ export type RepairStep =
   | { readonly do: "truncate"; readonly to: number; readonly resigns: boolean }
   /** Truncate a torn write and repeat the election, once another replica has verified its copy from there on. */
   | { readonly do: "hand-over"; readonly from: number }
+  /** The hole that ends at `to` may be committed. Lead with it, as with any other corrupt range. */
+  | { readonly do: "keep"; readonly to: number }
   /** Only the bucket has the offsets [from, to). Deleting the local log up to there sends their reads to it. */
   | { readonly do: "use-bucket"; readonly from: number; readonly to: number }
   /** The records below `to` are deleted on the leader or on a peer, or are on no replica. */
@@ -116,9 +120,12 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   // An eligible replica that has other batches there may be right, because a flipped bit may have raised our epoch.
   const differs = (answer: Answer | undefined) => answer?.is === "absent" && answer.isBehind !== true;
   if (answers.every(lacks)) return truncate(facts.eligible.some((id) => differs(gap.answers.get(id))));
-  // A compacted log is only ever copied whole. If the hole is committed, this one is not that copy.
-  const isCompacted = answers.some(({ is }) => is === "compacted");
-  return isCompacted && answers.every((answer) => isLost(answer) || answer.is === "compacted") ? truncate(true) : WAIT;
+  const ends = answers.flatMap((answer) => (answer.is === "compacted" ? [answer.end] : []));
+  if (ends.length === 0 || !answers.every((answer) => isLost(answer) || answer.is === "compacted")) return WAIT;
+  // A compacted log supplies no parts, but it can fetch our later batches, and then take over. If none reaches the end
+  // of the hole, that end is not committed, unless our own compaction has removed it.
+  const mayBeCommitted = Math.max(facts.compactedTo, ...ends) >= gap.next;
+  return mayBeCommitted && !acceptsLoss ? { do: "keep", to: gap.next } : truncate(true);
 }
 
 /**

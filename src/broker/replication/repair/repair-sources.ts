@@ -183,7 +183,7 @@ export class RepairSources {
     return this.#isLastResort(answers) ? await this.#askUnproven(wanted, anchorOffset, answers) : answers;
   }
 
-  /** A compacted replica supplies nothing. A leader can hand over to it, but a torn write would be truncated. */
+  /** A compacted replica supplies nothing. A leader can hand over to it, but a torn write may be truncated. */
   #takesOwn(answers: Answers): boolean {
     const isTorn = this.replica.log.repair.tornFrom !== null;
     return this.#isLastResort(new Map([...answers].filter(([, { is }]) => !isTorn || is !== "compacted")));

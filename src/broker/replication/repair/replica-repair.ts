@@ -189,6 +189,9 @@ export class ReplicaRepair {
         const isCurrent = replica.role === role && !replica.busy && log.repair.tornFrom === step.from;
         return isCopied && isCurrent ? this.#truncateTorn(step.from, true) : "wait";
       }
+      case "keep":
+        log.repair.ruleOutTornBelow(step.to);
+        return "progress";
       case "refetch":
         return this.#refetch(segments, sources);
       case "use-bucket": {
@@ -263,6 +266,7 @@ export class ReplicaRepair {
       failure: log.repair.mustRefetch ? "unlocated" : this.#isHarmless() ? null : (this.#failure?.cause ?? null),
       isTornDoubted: tornFrom !== null && log.repair.mayBeDoubted(tornFrom),
       highWatermark,
+      compactedTo: log.compactedTo,
       tieredEnd: tier?.row.end ?? 0,
       eligible,
       complete: eligible.filter(isComplete),

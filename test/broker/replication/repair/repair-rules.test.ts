@@ -93,7 +93,7 @@ describe("a range that no replica has supplied", () => {
   const deleted = (start: number): Answer => ({ is: "deleted", next: 20, start });
   const wait = (isExpected: boolean) => ({ do: "wait", isExpected });
   const raise = (to: number, cause: string) => ({ do: "raise-start", to, cause });
-  const [REPORT, REFETCH] = [{ do: "report-loss" }, { do: "refetch" }];
+  const [REPORT, REFETCH, KEEP] = [{ do: "report-loss" }, { do: "refetch" }, { do: "keep", to: 20 }];
 
   test.each<[string, Answer, Answer, Partial<RepairFacts> & { isMissingOldest?: boolean }, object]>([
     ["is an error if all have lost it", CORRUPT, CORRUPT, {}, wait(false)],
@@ -172,7 +172,11 @@ describe("a range that no replica has supplied", () => {
       truncate(true),
     ],
     ["keeps the election if it ends before", BEHIND, ABSENT, { ...TORN, eligible: [SECOND] }, truncate(false)],
-    ["repeats the election if a compacted log has it", compacted(true), CORRUPT, TORN, truncate(true)],
+    ["is kept if an intact compacted log has it", compacted(true, 20), CORRUPT, TORN, KEEP],
+    ["is kept if a corrupt compacted log has it", compacted(false), BEHIND, TORN, KEEP],
+    ["repeats the election if every compacted log ends within it", compacted(true, 19), BEHIND, TORN, truncate(true)],
+    ["is kept if compaction may have removed its end", compacted(true, 19), BEHIND, { ...TORN, compactedTo: 20 }, KEEP],
+    ["repeats an unclean election if a compacted log has it", compacted(false), CORRUPT, UNCLEAN, truncate(true)],
     ["is not truncated in a compacted log while a replica is down", compacted(true), SILENT, TORN, wait(true)],
     [
       "is not truncated if the bucket has it",
@@ -204,7 +208,9 @@ describe("a range that no replica has supplied", () => {
       isOnlyReplica: false,
       acceptsLoss: false,
     };
-    expect(decideRepair({ ...usual, ...election, gaps, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(step);
+    expect(decideRepair({ ...usual, ...election, gaps, compactedTo: 0, tieredEnd: 0, waitedMs: 0, ...facts })).toEqual(
+      step,
+    );
   });
 
   test("is not refetched while the leader may still supply an earlier range", () => {
@@ -222,6 +228,7 @@ describe("a range that no replica has supplied", () => {
       caughtUpElr: [],
       isOnlyReplica: false,
       acceptsLoss: false,
+      compactedTo: 0,
       tieredEnd: 0,
       waitedMs: 0,
     };
