@@ -39,6 +39,7 @@ import { TimestampSearch } from "./read/timestamp-search.js";
 import { createLogParts, type LogParts } from "./log-parts.js";
 import { maintainLog, type MaintenanceOptions } from "./maintain-log.js";
 import { LogProducers } from "./producers/log-producers.js";
+import { hasProducersAt } from "./producers/producers-at.js";
 import { LogRepair } from "./repair/log-repair.js";
 import type { RecoveredLog } from "./recover/recovered-log.js";
 import { completePointAt, resumePointAt, type ResumeOptions, type ResumePoint } from "./resume-point.js";
@@ -355,7 +356,7 @@ export class PartitionLog implements CheckpointedLog {
    */
   resumePoint(at: number, options?: ResumeOptions): Promise<ResumePoint> {
     const isIncomplete =
-      !this.repair.hasProducersAt(at) && (this.repair.isExpected || options?.mustBeComplete === true);
+      !hasProducersAt(this.#state, at) && (this.repair.isExpected || options?.mustBeComplete === true);
     return (isIncomplete ? completePointAt : resumePointAt)(this.#state, this.parts.files, at, options);
   }
 
@@ -402,6 +403,7 @@ export class PartitionLog implements CheckpointedLog {
       await work();
       this.#state.finishTruncation();
       this.parts.services.checkpoints.changed(this);
+      if (this.repair.lacksProducers) this.repair.onCorrupt();
     });
   }
 }

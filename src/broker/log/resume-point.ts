@@ -8,7 +8,14 @@ import { type EpochStart, LeaderEpochCache } from "./leader-epoch-cache.js";
 import type { LogState } from "./log-state.js";
 import { encodeBatches, encodeSnapshot, readProducers } from "./producers/producer-snapshot.js";
 import type { ProducerStateManager } from "./producers/producer-state-manager.js";
-import { forAnotherClock, producersAt, rewind, rewindProducers, savedProducersAt } from "./producers/producers-at.js";
+import {
+  forAnotherClock,
+  hasProducersAt,
+  producersAt,
+  rewind,
+  rewindProducers,
+  savedProducersAt,
+} from "./producers/producers-at.js";
 import { AwaitsRepair } from "./types.js";
 
 export interface ResumePoint {
@@ -55,6 +62,17 @@ export async function completePointAt(log: LogState, files: DerivedFiles, offset
   const saved = await savedProducersAt(log, files, offset);
   if (saved === null) throw new AwaitsRepair(log.key);
   return pointOf(log, offset, saved);
+}
+
+/**
+ * A point for the log's own snapshot, which recovery will trust.
+ * @returns null if the log has no producers, or lacks their state
+ * @throws LogError "closed"
+ */
+export async function ownPointAt(log: LogState, files: DerivedFiles, offset: number): Promise<ResumePoint | null> {
+  if (hasProducersAt(log, offset)) return log.producers.size === 0 ? null : resumePointAt(log, files, offset);
+  const saved = await savedProducersAt(log, files, offset);
+  return saved === null ? null : pointOf(log, offset, saved);
 }
 
 /** Derives a point from a later one. @returns null if that has no producer state */

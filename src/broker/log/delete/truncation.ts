@@ -10,12 +10,14 @@ import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName } from "../files/file-names.js";
 import { replaceByCopy } from "../files/hard-link-to-copy.js";
+import type { ProducerStateManager } from "../producers/producer-state-manager.js";
+import { hasProducersAt, rewind, rewindProducers } from "../producers/producers-at.js";
 import { scanStart, segmentOf } from "../read/find-batch.js";
 import type { CorruptRange } from "../recover/corrupt-range.js";
 import { scanIntact } from "../recover/find-first-corrupt-batch.js";
 import { rebuildProducers, type ProducersAt } from "../recover/rebuild-producers-and-transactions.js";
 import { truncatedSegment } from "../recover/reindex-start-position.js";
-import { resumePointAt, saveResumePoint, type ResumePoint } from "../resume-point.js";
+import { ownPointAt, saveResumePoint, type ResumePoint } from "../resume-point.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
@@ -108,7 +110,7 @@ export class Truncation {
     await taskQueue.retryWhileFull(() => files.saveEpochs(state));
     await taskQueue.retryWhileFull(() => saveResumePoint(state, files, point));
     await this.#empty(point.offset, true);
-    await this.#rebuildProducers();
+    await this.#rebuildProducers(null);
     for (const { epoch, start } of point.epochs) state.beginEpoch(epoch, start);
     await taskQueue.retryWhileFull(() => files.saveEpochs(state));
   }
@@ -116,12 +118,20 @@ export class Truncation {
   /** Keeps the state of the producers that wrote below the log start, because they may still retry. */
   async #emptyInPlace(): Promise<void> {
     const { state, files } = this;
-    const isInSegment = state.start > (state.segments[0]?.base ?? 0) && state.producers.size > 0;
-    const point = isInSegment ? await resumePointAt(state, files, state.start) : null;
+    const known = await this.#producersBelow(state.start);
+    const isInSegment = state.start > (state.segments[0]?.base ?? 0);
+    const point = isInSegment ? await ownPointAt(state, files, state.start) : null;
     const isSaved = point === null || (await unlessExhausted(() => saveResumePoint(state, files, point)));
     await this.#empty(state.start, true);
     if (!isSaved) await this.taskQueue.retryWhileFull(() => saveResumePoint(state, files, point));
-    await this.#rebuildProducers();
+    await this.#rebuildProducers(known);
+  }
+
+  /** What memory has of the producers that wrote below `at`. @returns null if there are certainly none */
+  async #producersBelow(at: number): Promise<ProducerStateManager | null> {
+    if (at === 0) return null;
+    const known = await rewindProducers(this.state, at);
+    return known.size === 0 && hasProducersAt(this.state, at) ? null : known;
   }
 
   /**
@@ -153,6 +163,7 @@ export class Truncation {
   async #cut(point: CutPoint): Promise<boolean> {
     const { to, segment } = point;
     const { indexes, disk } = this.services;
+    const known = await this.#producersBelow(this.state.segments[0]?.base ?? 0);
     const quarantined = this.#hasCorruptionFrom(to);
     // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
     if (segment.file.isLinked && !segment.file.isMissing)
@@ -187,17 +198,21 @@ export class Truncation {
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
     // the same applies to transaction indexes
     await this.taskQueue.retryWhileFull(() => this.files.saveAborted(this.state));
-    await this.#rebuildProducers();
+    await this.#rebuildProducers(known);
     if (segment.aborted?.isCorrupt === true) this.onCorrupt(this.state.end - 1); // the repair rebuilds the index
     return true;
   }
 
-  async #rebuildProducers(): Promise<void> {
-    const { corruption } = this.state;
+  /**
+   * @param known the producers below the first segment, from before the truncation. If no snapshot has them, the log
+   *   continues with these, and counts as incomplete until the repair has asked the other replicas.
+   */
+  async #rebuildProducers(known: ProducerStateManager | null): Promise<void> {
+    const { corruption, segments } = this.state;
     const at: ProducersAt = {
       directory: this.files.directory,
       snapshots: this.files.snapshots,
-      segments: this.state.segments,
+      segments,
       producerExpirationMs: this.state.settings.producerExpirationMs,
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
@@ -206,6 +221,12 @@ export class Truncation {
         const stop = await scanIntact(this.state, segment, { ...begin, passesKnown: true }, visit);
         if (stop.isCorrupt) this.onCorrupt(stop.base);
         corruption.skipInReplay(stop.isCorrupt ? Math.min(from, stop.base) : from);
+      },
+      withoutSnapshot: () => {
+        if (known === null) return null;
+        const first = segments[0]?.base ?? 0;
+        corruption.noteLostSnapshot(first);
+        return rewind(this.state, known, first, true); // a copy, because a failed attempt releases it
       },
     };
     corruption.skipInReplay(at.snapshots.findLast((one) => one <= at.upTo) ?? 0);

@@ -13,6 +13,11 @@ import { LogError } from "../types.js";
 import { readMarker } from "./aborted-transaction-index-format.js";
 import { ProducerStateManager } from "./producer-state-manager.js";
 
+/** Whether recovery has seen every batch below `at`. If it skipped the log's first offset, a snapshot may be lost. */
+export function hasProducersAt({ corruption: { unreplayedFrom }, segments }: LogState, at: number): boolean {
+  return unreplayedFrom === null || (at <= unreplayedFrom && unreplayedFrom > (segments[0]?.base ?? 0));
+}
+
 /**
  * The state after all batches that end below `at`, which may lie within a batch. The result is not counted in the
  * broker's memory, and needs no `release`.

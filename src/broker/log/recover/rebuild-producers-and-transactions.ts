@@ -47,6 +47,8 @@ export interface ProducersAt {
   readonly nowMs: number;
   /** Replaces the default scan, which verifies nothing. `from` is the first offset that the snapshot lacks. */
   readonly scan?: (segment: Segment, begin: ScanPoint, visit: Visit, from: number) => Promise<void>;
+  /** Supplies the state before the first segment if no snapshot is usable. The default is an empty state. */
+  readonly withoutSnapshot?: () => Promise<ProducerStateManager> | null;
 }
 
 /** The producers at the offset `upTo`, from the newest snapshot below it and the batches since. */
@@ -55,7 +57,7 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
   const usable = at.snapshots.filter((snapshot) => snapshot >= first && snapshot <= at.upTo);
   const { offset, producers } = (await loadSnapshot(services, at.directory, usable, at.nowMs)) ?? {
     offset: first,
-    producers: new ProducerStateManager(),
+    producers: (await at.withoutSnapshot?.()) ?? new ProducerStateManager(),
   };
   await producers.track(services.world);
   try {

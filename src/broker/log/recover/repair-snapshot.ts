@@ -4,9 +4,9 @@ import { segmentName } from "../files/file-names.js";
 import { readDerivedFile, syncDerivedFile, writeTail } from "../files/small-files.js";
 import { type DerivedFiles, snapshotFiles } from "../files/derived-files.js";
 import type { LogState } from "../log-state.js";
-import { producersAt } from "../producers/producers-at.js";
+import { hasProducersAt, producersAt } from "../producers/producers-at.js";
 import { segmentOf } from "../read/find-batch.js";
-import { resumePointAt, saveResumePoint } from "../resume-point.js";
+import { ownPointAt, saveResumePoint } from "../resume-point.js";
 import { loadSnapshot } from "./rebuild-producers-and-transactions.js";
 
 /**
@@ -31,15 +31,16 @@ export async function repairSnapshot(state: LogState, files: DerivedFiles, offse
 }
 
 /**
- * Replaces an unusable snapshot of the deleted batches from memory, before a truncation discards that state.
+ * Replaces an unusable snapshot of the deleted batches, before a truncation discards the state that includes them.
  * @throws DiskFault "full"
  */
 export async function restoreFirstSnapshot(state: LogState, files: DerivedFiles): Promise<void> {
-  const { services, segments, producers, corruption } = state;
+  const { services, segments, producers } = state;
   const first = segments[0]?.base ?? 0;
-  if (first === 0 || producers.size === 0 || corruption.unreplayedFrom !== null) return;
+  if (first === 0 || (producers.size === 0 && hasProducersAt(state, first))) return;
   if ((await loadSnapshot(services, files.directory, [first], services.world.clock.wallMs())) !== null) return;
-  await saveResumePoint(state, files, await resumePointAt(state, files, first));
+  const point = await ownPointAt(state, files, first);
+  if (point !== null) await saveResumePoint(state, files, point);
 }
 
 /**

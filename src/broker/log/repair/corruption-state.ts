@@ -16,8 +16,8 @@ class MutableCorruptionState {
   /** Ordered by offset. */
   ranges: readonly CorruptRange[];
   /**
-   * Recovery skipped corrupt batches from this offset on, or found no snapshot of the batches before it, so the
-   * producer state and the transaction indexes are incomplete until a repair and a replay.
+   * Recovery or a truncation skipped corrupt batches from this offset on, or found no snapshot of those before it, so
+   * the producer state and the transaction indexes are incomplete until a repair and a replay.
    */
   unreplayedFrom: number | null;
   /**
@@ -95,6 +95,11 @@ class MutableCorruptionState {
   skipInReplay(from: number): void {
     const first = this.ranges.find(({ next }) => next > from);
     if (first !== undefined) this.unreplayedFrom = Math.min(this.unreplayedFrom ?? Infinity, first.base);
+  }
+
+  /** No snapshot has the producers of the batches below the log's first offset. */
+  noteLostSnapshot(first: number): void {
+    this.unreplayedFrom = Math.min(this.unreplayedFrom ?? Infinity, first);
   }
 
   noteMarkers(areUnindexed: boolean): void {

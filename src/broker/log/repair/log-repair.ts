@@ -50,7 +50,7 @@ export type SpliceReport = Pick<Spliced, "fetched" | "fetchedBytes"> & { readonl
 const CLOSING_POLL_MS = 10;
 
 export class LogRepair {
-  /** Called when new corruption is marked. */
+  /** Called when new corruption is marked, or a truncation leaves the producer state incomplete. */
   onCorrupt: () => void = () => undefined;
   /** Followers that wait for this leader's producer state to restart their logs, so their own never gets committed. */
   readonly restarting = new Set<NodeId>();
@@ -304,13 +304,6 @@ export class LogRepair {
     if (!this.lacksProducers) return true;
     const at = Math.min(next, this.parts.state.start);
     return await saveDeletedProducers(this.parts, at, source, this.#guard(this.#marks.segmentAt(base)));
-  }
-
-  /** Whether recovery has seen every batch below `at`. If it skipped the log's first offset, a snapshot may be lost. */
-  hasProducersAt(at: number): boolean {
-    const { corruption, segments } = this.parts.state;
-    const { unreplayedFrom } = corruption;
-    return unreplayedFrom === null || (at <= unreplayedFrom && unreplayedFrom > (segments[0]?.base ?? 0));
   }
 
   /**

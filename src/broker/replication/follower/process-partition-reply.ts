@@ -96,6 +96,7 @@ export function processPartitionReply(
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
     case "start-within-batch":
+      if (log.repair.lacksProducers) return "delay"; // the restarted log would count as complete
       followed.delay(world.clock.nowMs()); // backs off in case the append fails
       return replica.exclusively(() =>
         startWithinBatch(world, log, reply.records ?? new Uint8Array(0), toEpoch(sent.epoch)),

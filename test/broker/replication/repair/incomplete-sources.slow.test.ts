@@ -1,10 +1,14 @@
 /** All replicas restart with corrupt batches, so that each has an incomplete producer state. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { encodeMark } from "../../../../src/broker/log/compact/compaction-checkpoint.js";
+import { COMPACTED, SUSPECT } from "../../../../src/broker/log/files/file-names.js";
+import { LogRepair } from "../../../../src/broker/log/repair/log-repair.js";
 import { writeFileAtomically } from "../../../../src/platform/world/atomic-file.js";
 import { offset as toOffset } from "../../../../src/platform/base/branded-id-types.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import type { Incarnation } from "../../../../src/testing/simulator/cluster/node.js";
-import { TieredStage } from "../../tier/tiered-stage.js";
+import { T0, TieredStage } from "../../tier/tiered-stage.js";
 
 const SEGMENT = "/data/t-0/00000000000000000000.log";
 const OFFSETS = [0, 1, 2, 3, 4, 5, 6];
@@ -84,4 +88,39 @@ test("a leader does not rely on its last stable offset while a corrupt batch may
   void deferred?.(() => "served").then((result) => (read = result));
   await stage.until("the read has ended", () => read !== "pending");
   expect([read, replica.lastStable]).toEqual([null, 1]);
+});
+
+test.each([
+  ["at a segment", 4],
+  ["within a batch", 5],
+])("a follower that refetches a compacted log starting %s asks for the deleted producers", async (_, start) => {
+  const settings = { "remote.storage.enable": "false", "cleanup.policy": "compact,delete" };
+  const stage = await TieredStage.make({ ...settings, "min.compaction.lag.ms": "3600000" }, [1, 2]);
+  await stage.write(1, { ...producerOf(0), bytes: 1_000 });
+  await stage.write(3);
+  const record = { key: Buffer.from("k"), value: Buffer.alloc(500), timestamp: stage.wallMs };
+  const options = { acks: -1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
+  await stage.services().replicas.produce([{ ref: T0, records: buildBatch([record, record]) }], options).done;
+  await stage.write(2);
+  await stage.deleteRecords(start);
+  const node = stage.cluster.node(2);
+  for (const [name, bytes] of [
+    [SUSPECT, new Uint8Array(0)],
+    [COMPACTED, encodeMark(8)],
+  ] as const)
+    await writeFileAtomically((node.current as Incarnation).worlds.broker.disk, `/data/t-0/${name}`, bytes);
+  node.stop();
+  await stage.until("it has stopped", () => !node.isUp);
+  const { disk } = node.machine;
+  disk.tree.makeDurable();
+  expect(disk.flipBit("/data/t-0/00000000000000000004.log", 1_500, 0)).toBe(true);
+  for (const path of disk.durablePaths()) if (/t-0\/\d+\.snapshot$/.test(path)) disk.tree.unlink(path);
+  disk.tree.makeDurable();
+  const slowSource = vi.spyOn(LogRepair.prototype, "restoreSnapshot").mockResolvedValue(false);
+  node.start();
+  await stage.sim.sleep(10_000);
+  slowSource.mockRestore();
+  await repaired(stage);
+  await stage.inSync(2);
+  expect(stage.replica(2).log.producers.has(producerOf(0).producer.id)).toBe(true);
 });
