@@ -46,6 +46,17 @@ test("a client write in the middle of a time-sliced append of copied batches fai
   expect(await produceOne()).toBe(offset + 1);
 });
 
+test("copied batches are rejected while the log is replayed, and accepted afterwards", async () => {
+  const { manager } = await stage();
+  const spies = [...manager.held].map(({ log }) => vi.spyOn(log.parts.state.corruption, "isReplaying", "get"));
+  const setReplaying = (isReplaying: boolean) => spies.forEach((spy) => spy.mockReturnValue(isReplaying));
+  const append = () => manager.appendCopied({ ref, records: batch() }, 10_000);
+  setReplaying(true);
+  expect(await append()).toMatchObject({ error: "NOT_ENOUGH_REPLICAS" });
+  setReplaying(false);
+  expect(await append()).toMatchObject({ error: "NONE", end: 1 });
+});
+
 test("another request is served while many compressed batches are validated", async () => {
   const { manager, world, produceOne } = await stage();
   const items = Array.from({ length: 1000 }, () => ({ ref, records: batch({ codec: "lz4" }) }));

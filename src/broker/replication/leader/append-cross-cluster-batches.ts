@@ -122,7 +122,11 @@ function* append(
       if (replica.rules !== rules) return copyError("REQUEST_TIMED_OUT", "the topic's settings have changed");
     }
     const result = log.appendAsLeader(records.subarray(position, position + bytes), { ...at, origin: "client" });
-    assert(result.ok && result.base === base, "a copied batch keeps its offsets");
+    if (!result.ok) {
+      publish();
+      return copyError(result.error, result.message);
+    }
+    assert(result.base === base, "a copied batch keeps its offsets");
     traffic.messagesIn += recordCountAt(records, position);
     traffic.bytesIn += bytes;
     traffic.history.countIn(at.nowMs, recordCountAt(records, position), bytes);
