@@ -176,6 +176,7 @@ export class ReplicaAssignments {
     const key = keyOf(partition.topicId, partition.index);
     const present = this.replicas.get(key);
     if (!partition.replicas.includes(nodeId)) {
+      this.#stepDown(present);
       this.disks.forget(key);
       if (present !== undefined) taskQueues.leave(key, present.topic, () => this.#remove(key));
       else if (this.replicas.hasFound(partition.topicId, partition.index))
@@ -185,10 +186,11 @@ export class ReplicaAssignments {
     const topic = coordination.image.topicById(partition.topicId);
     if (topic === null || !this.disks.admits(partition)) return;
     const isIdle = present !== undefined && !present.busy && !taskQueues.has(key);
-    // A failover changes thousands of partitions at once. A leader never waits: it must not outlive its epoch.
+    // A failover changes thousands of partitions at once. Only a leader does not wait for a time slice.
     const slice = this.world.slices.task("applying metadata");
     if (isIdle && (present.role.name === "leader" || !slice.isOver(ASSIGN_STEPS)))
       return this.#assign(present, partition);
+    if (partition.leader !== nodeId) this.#stepDown(present);
     const newest = () => {
       const now = coordination.image.topicById(partition.topicId)?.partition(partition.index) ?? null;
       return now?.replicas.includes(nodeId) === true && !this.disks.isOffline(now.topicId, now.index) ? now : null;
@@ -324,6 +326,16 @@ export class ReplicaAssignments {
     }
   }
 
+  /**
+   * Ends a replaced leader's role before its next role is queued. A log move or a repair can delay that indefinitely,
+   * and the leader would meanwhile acknowledge records that it truncates later, and serve outdated group offsets.
+   */
+  #stepDown(replica: Replica | undefined): void {
+    if (replica?.role.name !== "leader") return;
+    this.#endLeadership(replica);
+    replica.goOffline(replica.epoch as Epoch);
+  }
+
   #endLeadership(replica: Replica): void {
     if (replica.role.name === "leader") this.#announce(replica, null);
   }
@@ -334,7 +346,10 @@ export class ReplicaAssignments {
 
   #deleteTopic(topicId: Uuid, name: string, partitionCount: number): void {
     const keys = this.replicas.keysOf(topicId, partitionCount);
-    for (const key of keys) this.replicas.taskQueues.leave(key, name, () => this.#remove(key));
+    for (const key of keys) {
+      this.#stepDown(this.replicas.get(key));
+      this.replicas.taskQueues.leave(key, name, () => this.#remove(key));
+    }
     this.replicas.traffic.forget(name);
     this.disks.forgetTopic(topicId);
     this.world.logger.info({ topic: name, replicas: keys.size }, "topic deleted");

@@ -84,10 +84,6 @@ export class LeadershipDrain implements Drainer {
     );
     await decided(pending.filter(isLagging));
     const held = transfers.flatMap((move) => replicaOf(move) ?? []);
-    // A replica that is being removed keeps its role for a moment after the metadata has changed.
-    await this.#while(held, DRAIN.forMs, (replica) => {
-      return replica.role.name === "leader" && this.#partition(replica)?.leader !== replica.role.view.self;
-    });
     this.#moving.delete(keys);
     for (const replica of held) this.purgatory.recheck(replica);
   }
