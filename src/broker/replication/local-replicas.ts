@@ -15,11 +15,11 @@ import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
-import { DirectoriesWithoutTopicId } from "./disks/directories-without-topic-id.js";
+import { DirectoriesWithoutTopicId, hasCorruptId } from "./disks/directories-without-topic-id.js";
 import { isElectable } from "./follower/replica-electability-checks.js";
 import { PartitionTaskQueues } from "./partition-task-queues.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
-import { openLogs, openWithRetries } from "./open-logs.js";
+import { openLogs, openWithRetries, preloadTimestamps } from "./open-logs.js";
 import { marksOf } from "./replica-counts.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import type { ReplicaChangeNotifier } from "./replica-change-notifier.js";
@@ -54,6 +54,7 @@ export class LocalReplicas {
   /** The serial task queue of each partition. */
   readonly taskQueues: PartitionTaskQueues;
   readonly nonDurable: NonDurableReplicas;
+  readonly withoutId: DirectoriesWithoutTopicId;
   /** Called when a replica's log cannot be created because the disk is full. */
   onWaitForSpace: (which: LostLog) => void = () => undefined;
   onOpened: (replica: Replica) => void = () => undefined;
@@ -62,7 +63,6 @@ export class LocalReplicas {
   readonly #found = new Map<string, PartitionLog>();
   /** Older copies of logs in `#found`, from other log directories. */
   readonly #duplicates: PartitionLog[] = [];
-  readonly #withoutId: DirectoriesWithoutTopicId;
   /** Keys of replicas whose log cannot be created for lack of disk space. */
   readonly #waitingForSpace = new Set<string>();
   /** Checkpoints the high watermarks some time after a replica's offsets change. */
@@ -84,7 +84,7 @@ export class LocalReplicas {
     this.traffic = new Traffic(world.clock.wallMs());
     this.taskQueues = new PartitionTaskQueues(world);
     this.nonDurable = new NonDurableReplicas(directories);
-    this.#withoutId = new DirectoriesWithoutTopicId(directories, world.logger);
+    this.withoutId = new DirectoriesWithoutTopicId(directories, world.logger);
     this.#checkpointLater = new DeferredTask(
       world,
       "checkpoint of high watermarks",
@@ -161,20 +161,12 @@ export class LocalReplicas {
           if (isDoubtful || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
             lost.push({ topicId: log.topicId, partition: log.partition });
         },
-        (topic, partition) => this.#withoutId.note(directory, topic, partition),
+        (topic, partition) => this.withoutId.inspect(directory, topic, partition),
       ),
     );
-    this.world.own(this.#preloadTimestamps([...this.#found.values()]), "loading the timestamps of segments");
+    const preloading = preloadTimestamps(this.parts.directories, [...this.#found.values()], () => !this.#closed);
+    this.world.own(preloading, "loading the timestamps of segments");
     return lost;
-  }
-
-  /** Loads segment timestamps one segment at a time, to leave disk bandwidth for clients. */
-  async #preloadTimestamps(logs: readonly PartitionLog[]): Promise<void> {
-    for (const log of logs.filter(({ segments }) => segments.length > 1))
-      await this.parts.directories.attend(
-        log,
-        log.timestamps.preload(() => !this.#closed),
-      );
   }
 
   /**
@@ -223,6 +215,15 @@ export class LocalReplicas {
     return log === undefined ? null : this.parts.directories.of(log).directoryId;
   }
 
+  /** Closes the logs whose topic id is corrupt but well-formed, so that they are not mistaken for stray logs. */
+  closeMisidentified(image: MetadataImage): void {
+    for (const [key, log] of [...this.#found].filter(([, one]) => hasCorruptId(one, image))) {
+      this.#found.delete(key);
+      this.withoutId.note(this.parts.directories.of(log), log.key, true);
+      this.taskQueues.leave(key, log.topic, () => this.#discard(log, log.close()));
+    }
+  }
+
   /** Renames logs that are not assigned to this broker. They are not deleted, because the metadata could be wrong. */
   moveStrays(image: MetadataImage, self: NodeId): void {
     for (const [key, log] of [...this.#found]) {
@@ -254,7 +255,7 @@ export class LocalReplicas {
     const present = this.#held.get(key);
     if (present !== undefined) return present;
     await this.taskQueues.left(topic, index);
-    await this.#withoutId.clear(topic, index);
+    await this.withoutId.clear(topic, index);
     // Coordinators do not wait behind the thousands of partitions that one request can create.
     const isUrgent = isInternalTopic(topic);
     if (!isUrgent) await this.taskQueues.pace();
@@ -330,9 +331,8 @@ export class LocalReplicas {
   }
 
   async #discard(log: PartitionLog, removal: Promise<unknown>): Promise<void> {
-    const { directories } = this.parts;
-    await directories.attend(log, removal);
-    if (directories.slotOf(log).failure !== null) this.onLeftBehind();
+    await this.parts.directories.attend(log, removal);
+    if (this.parts.directories.slotOf(log).failure !== null) this.onLeftBehind();
   }
 
   /**

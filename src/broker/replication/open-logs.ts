@@ -4,6 +4,7 @@ import { isCrowded, isFull } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { DirectoryTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
+import type { LogDirectories } from "./log-directories.js";
 
 const PARALLEL = 16;
 const RETRY_MS = 1_000;
@@ -15,7 +16,7 @@ export async function openLogs(
   settings: LogSettings,
   isDurable: (topicId: Uuid, partition: number) => boolean,
   onOpen: (log: PartitionLog) => void,
-  onWithoutId: (topic: string, partition: number) => void,
+  onWithoutId: (topic: string, partition: number) => Promise<void> | void,
 ): Promise<void> {
   const found = await directory.found();
   for (let i = 0; i < found.length; i += PARALLEL) {
@@ -27,6 +28,16 @@ export async function openLogs(
       }),
     );
   }
+}
+
+/** Loads segment timestamps one segment at a time, to leave disk bandwidth for clients. */
+export async function preloadTimestamps(
+  directories: Pick<LogDirectories, "attend">,
+  logs: readonly PartitionLog[],
+  isWanted: () => boolean,
+): Promise<void> {
+  for (const log of logs.filter(({ segments }) => segments.length > 1))
+    await directories.attend(log, log.timestamps.preload(isWanted));
 }
 
 /**

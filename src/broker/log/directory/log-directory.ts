@@ -74,13 +74,13 @@ export class LogDirectory {
   /** The broker epoch recorded by the last clean shutdown, or -1. */
   readonly previousBrokerEpoch: bigint;
   readonly crash: UnreportedCrash;
+  readonly unrecovered: UnrecoveredLogs;
   readonly space: DiskSpaceState;
   /** The `Disk` for all writes to this directory. On a full disk, it frees ballast space and updates `space`. */
   readonly disk: Disk;
   readonly #world: World;
   readonly #lock: DiskLock;
   readonly #sameBoot: boolean;
-  readonly #unrecovered: UnrecoveredLogs;
   readonly #checkpoints: Checkpoints;
   readonly services: DirectoryServices;
   readonly #logs = new Map<string, PartitionLog>();
@@ -109,7 +109,7 @@ export class LogDirectory {
     this.previousBrokerEpoch = state.previousBrokerEpoch;
     this.crash = state.crash;
     this.#sameBoot = state.sameBoot;
-    this.#unrecovered = state.unrecovered;
+    this.unrecovered = state.unrecovered;
     this.#checkpoints = new Checkpoints(state.space, state.checkpoints, options.checkpointMs ?? 5000);
     this.#syncRoot = new CoalescedTask(() => disk.syncDirectory(this.path));
     const pacer = new Pacer(world.clock, state.space);
@@ -230,7 +230,7 @@ export class LogDirectory {
       // The marker file in the partition directory now records the loss.
       if (recovered.report.lostBelowDurable)
         await unlessExhausted(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end));
-      await this.#unrecovered.settled(key);
+      await this.unrecovered.settled(key);
       const log = new PartitionLog(this.services, { ...which, directory }, recovered);
       this.#logs.set(key, log);
       if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
@@ -335,7 +335,7 @@ export class LogDirectory {
   async #forget(key: string): Promise<void> {
     await this.#syncRoot.run();
     await this.#checkpoints.forget(key);
-    await this.#unrecovered.settled(key);
+    await this.unrecovered.settled(key);
   }
 
   holds(log: PartitionLog): boolean {
@@ -373,7 +373,6 @@ export class LogDirectory {
       // Completes an interrupted rename, using its original target name.
       if (isLeaving && (await unlessExhausted(() => this.moveAside(entry.name, "stray")))) continue;
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
-      if (id === null) await this.#unrecovered.settled(entry.name);
       if (slice.isOver(100)) await slice.next();
     }
     this.#foundCount = found.filter((one) => one.topicId !== null).length;
@@ -443,7 +442,7 @@ export class LogDirectory {
     await this.services.journal.close();
     await this.#checkpoints.stop();
     await this.#removals.finish();
-    const isClean = this.#unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);
+    const isClean = this.unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);
     await unlessExhausted(async () => {
       await this.#checkpoints.saveRecoveryPoints();
       if (isClean) await writeCleanShutdown(this.disk, this.path, brokerEpoch, this.crash.exists);

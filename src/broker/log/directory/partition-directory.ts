@@ -3,6 +3,7 @@ import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
+import { parseSegmentName } from "../files/file-names.js";
 import { readUnlessBadSector, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
 import { DirectoryTaken } from "../types.js";
 import { META_PROPERTIES } from "./meta-properties.js";
@@ -16,9 +17,14 @@ export function readTopicId(disk: Disk, directory: string): string | null {
   return bytes === null ? null : decodePartitionMetadata(bytes);
 }
 
-/** @param entries the files of a partition directory */
+/**
+ * Whether a log has records, or has had some: after retention, the name of an empty segment is the log end offset.
+ * @param entries the files of a partition directory
+ */
 export function hasRecords(entries: readonly DiskEntry[]): boolean {
-  return entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0);
+  return entries.some(
+    (entry) => entry.name.includes(".log") && (entry.bytes > 0 || (parseSegmentName(entry.name)?.base ?? 0) > 0),
+  );
 }
 
 /** Creates the directory and its topic id file. The caller must sync both the directory and its parent. */

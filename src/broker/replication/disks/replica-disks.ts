@@ -3,6 +3,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Rejection } from "../../../controller/coordination/admin-command-types.js";
 import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
+import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
@@ -12,7 +13,7 @@ import {
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-disk-condition.js";
 import type { World } from "../../../platform/world/world.js";
-import { partitionDirName } from "../../log/files/file-names.js";
+import { PARTITION_METADATA, partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { FetcherManager } from "../follower/fetcher-manager.js";
 import type { LocalReplicas } from "../local-replicas.js";
@@ -52,7 +53,7 @@ export class ReplicaDisks {
   readonly #offline = new Map<string, OfflineReplica>();
   /** Replicas whose disk was full at the last check. */
   readonly #full = new WeakSet<Replica>();
-  #saving: Promise<void> | null = null;
+  #saving: Promise<unknown> | null = null;
   readonly #lost: TopicIdPartition[] = [];
 
   constructor(
@@ -103,10 +104,12 @@ export class ReplicaDisks {
     const { directories } = this.parts;
     if (directories.hasUnidentifiedLogs)
       claimUnidentifiedLogs(this.world, directories, image, (id, partition) => this.replicas.hasFound(id, partition));
+    this.replicas.closeMisidentified(image);
+    const awaited = this.#awaitTopicIds(image);
     this.#awaitMissingLogs(image);
     this.#reportOutdatedLogs(image);
     if (this.#offline.size === 0) directories.forgetRemoved();
-    this.#saving = directories.saveList();
+    this.#saving = Promise.all([directories.saveList(), this.replicas.withoutId.skipRecovery(awaited)]);
     this.world.own(this.#saving, "listing the log directories");
   }
 
@@ -190,6 +193,26 @@ export class ReplicaDisks {
       (topic.partition(partition)?.leader === null ? leaderless : replicas).push({ topic: topic.name, partition });
     }
     return { ok: true, replicas, leaderless };
+  }
+
+  /** @returns the names of the partitions that stay offline, because their log has no valid topic id */
+  #awaitTopicIds(image: MetadataImage): ReadonlySet<string> {
+    const names = new Set<string>();
+    for (const topic of image.topics())
+      for (let partition = 0; partition < topic.partitionCount; partition++) {
+        if (this.replicas.hasFound(topic.id, partition)) continue;
+        const name = partitionDirName(topic.name, partition);
+        const path = this.replicas.withoutId.pathWithRecords(name);
+        const p = path === null ? null : topic.partition(partition);
+        if (p === null || !wasLastEligible(p, this.parts.nodeId)) continue;
+        if (!this.isOffline(topic.id, partition)) this.#add({ topicId: topic.id, partition }, []);
+        names.add(name);
+        this.world.logger.error(
+          { topic: topic.name, partition },
+          `${path}/${PARTITION_METADATA} is missing, corrupt or unreadable, and no other replica is known to be complete: the partition stays offline. Unless the directory is left over from a deleted topic with the same name, replace the file with the two lines "version: 0" and "topic_id: ${topic.id}", and restart this node. To discard its records instead, run "kontiki topics give-up ${topic.name}:${partition}"`,
+        );
+      }
+    return names;
   }
 
   #awaitMissingLogs(image: MetadataImage): void {
