@@ -1,6 +1,17 @@
-/** Corrupts old records of one replica. The broker must detect and repair this without an operator. */
-import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
+/** Corrupts or removes segment files of one node. The broker must recover without an operator. */
+import {
+  closeSync,
+  fdatasyncSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
+import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { within } from "../commands.js";
 import { type FaultInjector, NoEffect, one } from "../faults/fault-injector.js";
 import type { ChaosNode } from "../node.js";
@@ -30,6 +41,9 @@ function invertSector(path: string, share: number): void {
   fdatasyncSync(file);
   closeSync(file);
 }
+
+const shorten = (path: string, share: number) => truncateSync(path, Math.floor(share * statSync(path).size));
+const remove = (path: string) => rmSync(path);
 
 async function repairsOf(node: ChaosNode): Promise<number> {
   const metrics = (await (await node.http("/metrics", 5_000))?.text()) ?? "";
@@ -62,7 +76,34 @@ function segmentFault(name: string, apply: (path: string, share: number) => void
   };
 }
 
+/** The files of a partition that a broker can rebuild from its log, or from another replica. */
+const DERIVED = /-\d+\/(\d+\.(index|timeindex|txnindex|snapshot|producers)|leader-epoch-checkpoint)$/;
+const DERIVED_SHARE = 0.1;
+
+/** Damages a share of these files in all partitions of a killed node. The clients' checks show any effect. */
+const DERIVED_FILES: FaultInjector = {
+  ...{ name: "damaged-indexes", lane: "damage", needs: [], damages: true, forMs: [0, 0], afterMs: 15_000, nodes: one },
+  with: (draws) => ({ seed: draws.below(1e9) }),
+  async inject({ cluster, damage }, { nodes: [id = 0], with: { seed } }) {
+    const against = await damage.mayDamage(id);
+    if (against !== null) throw new NoEffect(against);
+    const node = cluster.node(id);
+    const draws = SeededRandom.from(String(seed));
+    damage.declare(id);
+    await node.kill();
+    const paths = readdirSync(node.dataDirectory, { recursive: true, encoding: "utf8" })
+      .filter((name) => DERIVED.test(name) && draws.chance(DERIVED_SHARE))
+      .map((name) => join(node.dataDirectory, name));
+    for (const path of paths) draws.pick([invertSector, shorten, remove])(path, draws.fraction());
+    await node.serve();
+    if (paths.length === 0) throw new NoEffect("no file was selected");
+    return `${paths.length} indexes, snapshots and checkpoints were corrupted, shortened or removed`;
+  },
+};
+
 export const SEGMENT_FAULTS: readonly FaultInjector[] = [
   segmentFault("corrupt-segment", invertSector),
-  segmentFault("missing-segment", (path) => rmSync(path)),
+  segmentFault("short-segment", shorten),
+  segmentFault("missing-segment", remove),
+  DERIVED_FILES,
 ];
