@@ -23,7 +23,7 @@ import {
   type Decision,
 } from "./context.js";
 import { elected, same, topicRules, type TopicRules } from "./partition-change.js";
-import { uncheckedAfter } from "./unchecked-replicas.js";
+import { needsComparison, uncheckedAfter } from "./unchecked-replicas.js";
 
 type Members = Pick<PartitionImage, "replicas" | "adding" | "removing">;
 
@@ -119,6 +119,8 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   const members: Members = { replicas: without(p.replicas, p.removing), adding: [], removing: [] };
   const minInSync = Math.max(rules.minIsr(members), Math.min(2, members.replicas.length));
   if (members.replicas.filter((id) => p.isr.includes(id)).length < minInSync) return null;
+  // The comparison may find committed records that only a removed replica has.
+  if (p.leader === null && members.replicas.some((id) => needsComparison(image, p, id))) return null;
   const next = withMembers(image, p, members, rules);
   return next.leader === null ? null : next;
 }
