@@ -65,6 +65,8 @@ interface StateNode {
   readonly controller_epoch: number;
   readonly isr: readonly number[];
   readonly kontiki: {
+    /** The order of `directories`. The topic's znode is newer if a controller failed between the two writes. */
+    readonly replicas?: readonly number[];
     readonly directories: readonly string[];
     readonly elr?: readonly number[];
     readonly last_known_elr?: readonly number[];
@@ -96,6 +98,7 @@ export function stateNode(p: PartitionImage, controllerEpoch: number): Uint8Arra
     controller_epoch: controllerEpoch,
     isr: p.isr,
     kontiki: {
+      replicas: p.replicas,
       directories: p.directories,
       ...(p.elr.length > 0 ? { elr: p.elr } : {}),
       ...(p.lastKnownElr.length > 0 ? { last_known_elr: p.lastKnownElr } : {}),
@@ -120,7 +123,7 @@ export function readState(
   const known = (ids: readonly number[] | undefined): NodeId[] => replicas.filter((id) => ids?.includes(id) === true);
   return {
     replicas,
-    directories: replicas.map((_, i) => uuid(own?.directories[i] ?? NO_UUID)),
+    directories: replicas.map((id, i) => uuid(own?.directories[own.replicas?.indexOf(id) ?? i] ?? NO_UUID)),
     isr: known(node.isr),
     elr: known(own?.elr),
     lastKnownElr: known(own?.last_known_elr),
