@@ -8,7 +8,11 @@ import {
   type MetadataImage,
   type PartitionImage,
 } from "../../controller/metadata/image-interfaces.js";
-import { formerlyEligible, isUnchecked } from "../../controller/coordination/decide/unchecked-replicas.js";
+import {
+  formerlyEligible,
+  isUnchecked,
+  mayHaveDiscarded,
+} from "../../controller/coordination/decide/unchecked-replicas.js";
 import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
@@ -144,7 +148,7 @@ export function coreUnhealthyReason(
       inCore.length === 1 && [...isr, ...elr, ...formerlyEligible(partition)].some((one) => !core.includes(one));
     // If all have discarded data, they wait for any replica.
     const awaitsOthers =
-      inCore.every((one) => cluster.node(one).hasDiscarded(partition)) &&
+      inCore.every((one) => mayHaveDiscarded(partition, one) || cluster.node(one).hasDiscarded(partition)) &&
       partition.replicas.some((one) => !core.includes(one));
     if (
       first === null &&
