@@ -66,7 +66,7 @@ export class BlockReader {
 
 export class CachedBlock {
   state: "outlined" | "queued" | "loading" | "ready" | "failed" = "outlined";
-  /** A read of [from, end) begins in this block. The range grows once the block is located. */
+  /** A read of [from, end) begins in this block. The range changes whenever the block is located. */
   end: number;
   location: BlockLocation | undefined;
   /** Set for a slice of a block, whose download has only batches. */
@@ -99,7 +99,7 @@ export class CachedBlock {
     const { base, recordsEnd, bytes, abortedBytes } = location.entry;
     this.location = location;
     this.from = Math.min(this.from, base);
-    this.end = Math.max(this.end, recordsEnd);
+    this.end = recordsEnd; // a retry may find a shorter block, if the records were uploaded again
     this.bytes = bytesOf(bytes, abortedBytes);
   }
 

@@ -1,6 +1,7 @@
 /** The bucket loses objects, or rejects some of them, while the brokers still have the records. */
 import { expect, test, vi } from "vitest";
 import { decodeDocument, type Documents, encodeDocument } from "../../../src/broker/tier/object-formats.js";
+import { RemoteLog } from "../../../src/broker/tier/remote-log.js";
 import { headersOf } from "../../../src/broker/tier/select-batches.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
@@ -23,6 +24,25 @@ test.each([
   damage(stage, stage.keys(suffix), how);
   await stage.alter(OFFLOADED);
   await expectReadableFromBucket(stage);
+});
+
+test("a failed download is retried with the offsets of the object that replaces the lost one", async () => {
+  const stage = await TieredStage.make();
+  await uploaded(stage, 9);
+  await stage.offloaded();
+  // The lost object had the offsets 0 to 7 in one block, as if from a leader with other segment boundaries.
+  const blocks = vi.spyOn(RemoteLog.prototype, "blocks");
+  blocks.mockImplementation(async function* () {
+    const span = { base: 0, next: 8, recordsEnd: 8, maxTimestampMs: 0, bytes: 1 };
+    const entry = { ...span, object: 0, position: 0, abortedBytes: 0, crc: 0 };
+    yield await Promise.resolve({ id: `${"0".repeat(12)}-${"0".repeat(16)}`, entry });
+    return undefined;
+  });
+  const [failed] = await stage.fetch({ t: 5 }).finally(() => blocks.mockRestore());
+  expect(failed?.error).toBe("KAFKA_STORAGE_ERROR");
+  await stage.sim.sleep(1_500);
+  await stage.fetch({ t: 5 });
+  expect(await stage.read(5)).toEqual(range(5, 9));
 });
 
 test("segments before a lost one are not uploaded again", async () => {
