@@ -33,7 +33,8 @@ export interface Tier {
   /** The offset below which local segments are uploaded. Deleting them requires `confirmUploaded`. */
   deletableEnd(replica: Replica): number;
   /**
-   * Checks the objects of the local segments below `end`. During an outage, it relies on the committed row.
+   * Checks the objects of the local segments below `end`. During an outage, only a nearly full disk relies on
+   * the committed row.
    * @returns the offset, at most `end`, below which they may be deleted now
    */
   confirmUploaded(replica: Replica, end: number): Promise<number>;

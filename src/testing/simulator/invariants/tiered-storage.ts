@@ -104,7 +104,7 @@ const REUPLOAD_MS = 60_000;
 export const lastCopyKept: Invariant = {
   name: "last-copy-kept",
   source: "Kontiki's check before local deletion",
-  says: "No replica deletes a local segment whose objects were missing or truncated before its check could begin, except under disk pressure or for a repair while the bucket is unreachable. Eventually the leader uploads the records of missing objects again.",
+  says: "No replica deletes a local segment whose objects were missing or truncated before its check could begin, except under disk pressure while the bucket is unreachable. Eventually the leader uploads the records of missing objects again.",
   only: "raft",
   watch(run, { brokers, damagedObjects, diskSpace }, violate) {
     const { sim, cluster } = run;
@@ -118,8 +118,7 @@ export const lastCopyKept: Invariant = {
       const isOutage =
         sim.nowMs - (sim.bucket.disturbedMs.get(cluster.node(node).machine.name) ?? -Infinity) < OUTAGE_MS;
       const isPressed = diskSpace.of(node).some(({ nearMs }) => sim.nowMs - nearMs < PRESSURE_MS);
-      if (isOutage && (isPressed || run.isCorrupt(node) || replica.damage !== null))
-        return run.excuse?.("unchecked-deletion", facts.key);
+      if (isOutage && isPressed) return run.excuse?.("unchecked-deletion", facts.key);
       violate(`node ${node} deletes its local log of ${facts.name} up to ${localStart}, but ${needed.key} is damaged`);
     });
     // A truncated object may go unnoticed until its segment is due, and the leader serves the records until then.
