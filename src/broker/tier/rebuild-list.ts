@@ -80,14 +80,19 @@ async function readBlocks(remote: RemoteLog, { id }: SegmentEntry): Promise<void
 /** In offset order, and then oldest first. */
 async function indexedSegments(remote: RemoteLog, row: TierRow, end: number): Promise<readonly SegmentEntry[]> {
   const found: SegmentEntry[] = [];
-  const appendedMs = remote.bucket.world.clock.wallMs(); // unknown, and a later time only retains more
   for await (const { id, kind } of remote.objects(0)) {
     if (generationOf(id) > row.generation) break;
-    const blocks = (kind === "index" ? await unlessLost(remote.read(id, "index")) : null) ?? [];
-    const [span, objects] = [spanOf(blocks), (blocks.at(-1)?.object ?? 0) + 1];
-    if (span.next > row.start && span.base < end) found.push({ ...span, id, objects, position: 0, appendedMs });
+    const segment = kind === "index" ? await indexedSegment(remote, id) : null;
+    if (segment !== null && segment.next > row.start && segment.base < end) found.push(segment);
   }
   return found.sort((a, b) => a.base - b.base);
+}
+
+/** Has no offsets if its index is lost. */
+export async function indexedSegment(remote: RemoteLog, id: string): Promise<SegmentEntry> {
+  const blocks = (await unlessLost(remote.read(id, "index"))) ?? [];
+  const appendedMs = remote.bucket.world.clock.wallMs(); // unknown, and a later time only retains more
+  return { ...spanOf(blocks), id, objects: (blocks.at(-1)?.object ?? 0) + 1, position: 0, appendedMs };
 }
 
 /** Histories never rejoin, so it suffices to compare the last common batch. */

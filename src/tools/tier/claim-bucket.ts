@@ -6,7 +6,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { CommandResult } from "../common/command-result.js";
 import type { Ask } from "../common/prompts-and-progress.js";
-import { historyText, partitionsAhead } from "./describe-histories.js";
+import { historyText, partitionsAhead, partitionsUnlisted } from "./describe-histories.js";
 import { inspectTopic, liveBrokers, storedPrefixes, type TierSession, withLeader } from "./inspect-bucket.js";
 
 /** @param ask null for a dry run */
@@ -31,7 +31,8 @@ export async function claimBucket(session: TierSession, discard: boolean, ask: A
   const claims = [...new Set([...(await claim(true)), ...(await claimSources(true))])];
   const isNeeded = claims.length + heirs.length > 0;
   // A leader may not have noticed later uploads yet, so there is something to discard even without a claim.
-  const { diverged, discarded, restores } = await findDiscarded(session, isNeeded || discard ? all : [], heirs);
+  const found = await findDiscarded(session, isNeeded || discard ? all : [], heirs);
+  const { diverged, discarded, restores, unlisted } = found;
   const deletedTopics = all.flatMap(({ use, topic }) => (use === "deleted" && isNeeded ? topic : []));
   const data = { isClaimed: false, claims, discarded, deletedTopics, restoredTopics: heirs.map(({ topic }) => topic) };
   if (!isNeeded && all.length > 0 && all.every(({ use }) => use === "unused"))
@@ -43,6 +44,10 @@ export async function claimBucket(session: TierSession, discard: boolean, ask: A
   if (restores.length > 0 && discarded.every((one) => restores.includes(one)) && !discard)
     throw new UserError(
       `the bucket has ${someNames(restores)}, whose inherited objects this cluster would delete. If that was a rehearsal, stop its cluster and delete the objects under its cluster ID, or add --discard`,
+    );
+  if (unlisted.length > 0 && discarded.every((one) => unlisted.includes(one)) && !discard)
+    throw new UserError(
+      `the bucket has records of ${someNames(unlisted)} that no usable manifest lists, and that this cluster would delete. If their manifest is lost, put it back and run "kontiki tier restore". If their upload was interrupted, add --discard`,
     );
   if (discarded.length > 0 && !discard)
     throw new UserError(
@@ -78,6 +83,7 @@ async function findDiscarded(session: TierSession, all: readonly StoredPrefix[],
   const diverged: (TopicPartition & { readonly prefix: string })[] = [];
   const discarded = new Set<string>();
   const restores: string[] = [];
+  const unlisted = new Set<string>();
   for (const stored of all.filter(({ use }) => use === "used")) {
     const { prefix, topic } = stored;
     const partitions = await inspectTopic(session, stored);
@@ -85,11 +91,15 @@ async function findDiscarded(session: TierSession, all: readonly StoredPrefix[],
       if (state !== "current") discarded.add(`${topic}-${partition}`);
       if (state === "behind" || state === "diverged") diverged.push({ prefix, topic, partition });
     }
+    for (const { partition } of partitionsUnlisted(prefix, partitions)) unlisted.add(`${topic}-${partition}`);
     for (const other of heirs.includes(stored) ? all : []) {
       if (familyOf(other.prefix) !== familyOf(prefix) || other.use === "used" || other.use === "deleted") continue;
       const its = await inspectTopic(session, other);
-      if (other.use === "inherited")
+      if (other.use === "inherited") {
         for (const partition of partitionsAhead(other.prefix, its, partitions)) discarded.add(`${topic}-${partition}`);
+        for (const { partition } of partitionsUnlisted(other.prefix, its, partitions))
+          unlisted.add(`${topic}-${partition}`);
+      }
       // Another restore of the same source needs the inherited objects too, and has no claim on them.
       else if (
         historyText(its) !== null &&
@@ -98,5 +108,10 @@ async function findDiscarded(session: TierSession, all: readonly StoredPrefix[],
         restores.push(`${other.prefix} (another restore of ${topic})`);
     }
   }
-  return { diverged, discarded: [...new Set([...discarded, ...restores])], restores };
+  return {
+    diverged,
+    discarded: [...new Set([...discarded, ...unlisted, ...restores])],
+    restores,
+    unlisted: [...unlisted].filter((one) => !discarded.has(one)),
+  };
 }

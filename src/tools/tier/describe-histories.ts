@@ -53,12 +53,21 @@ export function choicesText(prefix: string, choice: string, partitions: readonly
   return `${prefix} has several histories: choose one with${options.map((one) => `\n  --from=${prefix}@${one}`).join("")}`;
 }
 
+const restoredEnd = (source: string, restored: StoredPartition | undefined) =>
+  restored?.inherited?.find(({ prefix }) => prefix === source)?.end ?? 0;
+
 /** The partitions in which a source of the restored topic has records beyond those that were restored. */
 export function partitionsAhead(source: string, its: readonly StoredPartition[], restored: readonly StoredPartition[]) {
-  const restoredEnd = (partition: number) =>
-    restored[partition]?.inherited?.find(({ prefix }) => prefix === source)?.end ?? 0;
-  return [...new Set(tipsOf(its).flatMap(({ partition, end }) => (end > restoredEnd(partition) ? partition : [])))];
+  const ahead = tipsOf(its).filter(({ partition, end }) => end > restoredEnd(source, restored[partition]));
+  return [...new Set(ahead.map(({ partition }) => partition))];
 }
+
+/** The partitions of a prefix with segments that no usable manifest lists, unless `restored` has inherited them. */
+export const partitionsUnlisted = (
+  prefix: string,
+  its: readonly StoredPartition[],
+  restored: readonly StoredPartition[] = [],
+) => its.filter(({ partition, unlistedEnd = 0 }) => unlistedEnd > restoredEnd(prefix, restored[partition]));
 
 /**
  * The prefixes that only keep records for a restored topic, whose cluster has claimed them and deleted their manifests.

@@ -15,6 +15,7 @@ export interface RestoredTopic {
   created?: TierReports["create"];
   partitions: readonly StoredPartition[];
   readonly errors: string[];
+  readonly warnings: string[];
 }
 
 const NOT_RESTORED: readonly string[] = [
@@ -26,6 +27,10 @@ const NOT_RESTORED: readonly string[] = [
 
 const INHERITED =
   "A created topic reads the stored objects where they are, and writes only under this cluster's prefix. Their cluster does not notice the restore: whenever it runs, its retention or the deletion of its topic also deletes the restored records. Unless this is a rehearsal, stop that cluster permanently, revoke its access to the bucket, and never delete its topics.";
+
+/** Not an error, because a cluster that stops during an upload leaves the same objects as a lost manifest. */
+export const unlistedWarning = (prefix: string, { partition, unlistedEnd = 0 }: StoredPartition): string =>
+  `${prefix}/${partition}/ has segments up to offset ${unlistedEnd - 1} that no usable manifest lists, so a restore omits them. Unless their upload was interrupted, the newest manifest is lost: put it back, and restore again before producers start`;
 
 export function repairObstacles({ topic, partitions }: RestoredTopic): readonly string[] {
   const diverged = partitions.flatMap(({ state, partition }) => (state === "diverged" ? partition : []));
@@ -41,7 +46,8 @@ export function repairObstacles({ topic, partitions }: RestoredTopic): readonly 
   return obstacles;
 }
 
-function topicText({ topic, prefix, action, created, partitions, errors }: RestoredTopic, dryRun: boolean): string {
+function topicText(report: RestoredTopic, dryRun: boolean): string {
+  const { topic, prefix, action, created, partitions, errors, warnings } = report;
   const done = `${dryRun ? "would be " : ""}${action === "create" ? "created" : "repaired"} from ${prefix}`;
   const rows = partitions.map(({ partition, state, start, end, bytes, described }) => [
     ...[partition, state, start, end, sizeText(bytes)],
@@ -58,6 +64,7 @@ function topicText({ topic, prefix, action, created, partitions, errors }: Resto
         (line) => `partition ${partition}: ${line}`,
       ),
     ),
+    ...warnings.map((warning) => `warning: ${warning}`),
     ...errors.map((error) => `error: ${error}`),
   ].join("\n");
 }

@@ -10,8 +10,8 @@ import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import type { CommandResult } from "../common/command-result.js";
 import type { ConfigOptions } from "../common/parse-setting-values.js";
 import { fetchRecords } from "../records/fetch-records.js";
-import { choicesText, endedHistories, historyText, partitionsAhead } from "./describe-histories.js";
-import { repairObstacles, type RestoredTopic, restoreText } from "./format-restore-report.js";
+import { choicesText, endedHistories, historyText, partitionsAhead, partitionsUnlisted } from "./describe-histories.js";
+import { repairObstacles, type RestoredTopic, restoreText, unlistedWarning } from "./format-restore-report.js";
 import { eachPartition, inspectTopic, storedPrefixes, type TierSession, withLeader } from "./inspect-bucket.js";
 import { rivalPrefixes, selectPrefixes } from "./select-prefixes.js";
 
@@ -59,6 +59,7 @@ export async function restoreTieredTopics(
       action: "none",
       partitions: [],
       errors: [],
+      warnings: [],
     };
     const sources = all.filter(({ inheritedBy }) => inheritedBy?.prefix === stored.prefix && !inheritedBy.isClaimed);
     await restoreOne(session, stored, { ...options, choice }, report)
@@ -85,7 +86,10 @@ function messageOf(error: unknown): string {
 
 async function compareWithSources(session: TierSession, sources: readonly StoredPrefix[], report: RestoredTopic) {
   for (const source of sources) {
-    const ahead = partitionsAhead(source.prefix, await inspectTopic(session, source), report.partitions);
+    const its = await inspectTopic(session, source);
+    for (const one of partitionsUnlisted(source.prefix, its, report.partitions))
+      report.warnings.push(unlistedWarning(source.prefix, one));
+    const ahead = partitionsAhead(source.prefix, its, report.partitions);
     if (ahead.length > 0)
       report.errors.push(
         `${source.prefix} has records of ${named("partition", ahead)} that were not restored. To get them, restore it into another cluster, or delete the topic with all records written here, and restore it again`,
@@ -100,6 +104,8 @@ async function restoreOne(
   report: RestoredTopic,
 ) {
   const partitions = (report.partitions = await inspectTopic(session, stored, options.choice));
+  for (const one of partitionsUnlisted(stored.prefix, partitions))
+    report.warnings.push(unlistedWarning(stored.prefix, one));
   const choices = choicesText(stored.prefix, options.choice, partitions);
   if (choices !== null)
     throw new UserError(

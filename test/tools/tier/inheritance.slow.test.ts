@@ -115,6 +115,53 @@ test("records that the source uploaded after the restore are reported, and delet
   expect(await stage.read()).toEqual(range(0, 8));
 });
 
+/** The objects of `later`, without those that `objects` lacks and that have one of the suffixes. */
+const without = ({ objects, later }: { objects: Objects; later: Objects }, ...suffixes: string[]): Objects => [
+  ...objects,
+  ...later.filter(([key]) => !suffixes.some((suffix) => key.endsWith(suffix))),
+];
+const UNLISTED = expect.stringMatching(/warning: .*\/0\/ has segments up to offset 15 /) as string;
+
+test.each(["missing", "corrupt"])(
+  "segments whose manifest is %s are reported, and deleted only if they are discarded",
+  async (fault) => {
+    const lost = await lostCluster();
+    const stage = await newCluster(2, without(lost, ".manifest"));
+    const isCorrupt = fault === "corrupt";
+    for (const [key] of isCorrupt ? lost.later : [])
+      if (!stage.bucket.objects.has(key)) upload(stage, [[key, new Uint8Array(9)]]);
+    expect(await restore(stage, { allowMissing: isCorrupt })).toMatchObject({ text: UNLISTED });
+    expect(await restore(stage)).toMatchObject({ exitCode: 0, text: UNLISTED });
+    await uploaded(stage, 13);
+    await stage.sim.sleep(2 * DELAY_MS);
+    await expect(claim(stage)).rejects.toThrow(/t-0 .*no usable manifest.*--discard/);
+    const segments = () => stage.keys(".log").filter((key) => key.startsWith(lost.prefix)).length;
+    await stage.sim.sleep(2 * DELAY_MS);
+    expect(segments()).toBe(4);
+    await claim(stage, true);
+    await stage.until("they are deleted", () => segments() === 2);
+  },
+);
+
+test("an interrupted upload without a complete segment needs no --discard", async () => {
+  const stage = await newCluster(2, without(await lostCluster(), ".manifest", ".log"));
+  expect(await restore(stage)).toMatchObject({ exitCode: 0, text: expect.not.stringContaining("warning") as string });
+  await stage.sim.sleep(2 * DELAY_MS);
+  expect(await claim(stage)).toMatchObject({ data: { isClaimed: true } });
+});
+
+test("segments without a manifest under a topic's own prefix need --discard, unless the leader has their records", async () => {
+  const stage = await cloneBefore(9, 8);
+  for (const key of stage.keys(".manifest"))
+    if (Number.parseInt(key.split("/").at(-1) ?? "", 10) > stage.row.generation) stage.bucket.objects.delete(key);
+  upload(stage, [[`${clusterOf(prefixOf(stage))}/claims/${"1".repeat(16)}`, new Uint8Array(1)]]);
+  expect(await restore(stage)).toMatchObject({ text: UNLISTED });
+  await expect(claim(stage)).rejects.toThrow(/t-0 .*no usable manifest.*--discard/);
+  stage.bucket.inject({ outage: "deny", when: ({ op, key }) => op === "put" && key.endsWith(".manifest") });
+  await stage.write(8);
+  expect((await restore(stage)).text).not.toContain("warning");
+});
+
 test("a trial restore's longer log in the bucket is never mistaken for the original topic's", async () => {
   const { objects, prefix } = await lostCluster();
   const rehearsal = await restored(2, objects);

@@ -10,6 +10,7 @@ import type { TieredStorage } from "../tiered-storage.js";
 import { sharesHistory } from "./compare-histories.js";
 import { findHistories, type History } from "./find-histories.js";
 import { findRewrite } from "./find-rewrite.js";
+import { findUnlistedEnd } from "./find-unlisted.js";
 import { restoredState, writeRestored } from "./restored-manifest.js";
 import { unlessLost } from "./search-bucket.js";
 import { bestManifest, presentStart } from "./verify-manifest.js";
@@ -58,11 +59,15 @@ export async function inspectPartition(
   const expected = Math.max(own.start, row.start);
   const isShortened = manifest !== null && start > expected;
   const missing = isShortened ? [missingStart(expected, start), ...problems] : problems;
+  const rows = [row, ...histories.flatMap((one) => (one === chosen ? [] : one.last.row))];
+  const generation = choices.length > 0 ? Math.min(...choices.map(({ last }) => last.row.generation)) : row.generation;
+  const unlistedEnd = await findUnlistedEnd(remote, generation, Math.max(...rows.map(({ end }) => end)));
   return {
     state,
     manifest: row.manifest,
     start: Math.max(own.start, start),
     end: row.end,
+    ...(unlistedEnd > heldEnd(leader) && { unlistedEnd }),
     bytes: row.bytes,
     expired: isShortened ? start - row.start : 0,
     described: manifest && {
@@ -82,6 +87,12 @@ export async function inspectPartition(
     partialTransactions: restarts ? (await restoredState(remote.asOf(row), row)).openCount : 0,
     problems: choices.length > 0 ? undecided : state === "current" && !hasRecords(own) ? [] : missing,
   };
+}
+
+/** How far the partition has records without a gap. The leader's own upload in progress ends no later. */
+function heldEnd(leader: Replica | null): number {
+  const uploadedEnd = pendingFrom(currentRow(leader));
+  return leader === null || leader.log.start > uploadedEnd ? uploadedEnd : Math.max(uploadedEnd, leader.log.end);
 }
 
 /** Length is no evidence of which history is wanted. @returns `choices` if the operator must decide */

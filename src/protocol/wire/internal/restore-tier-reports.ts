@@ -60,6 +60,8 @@ export interface StoredPartition {
   readonly manifest: string | null;
   readonly start: number;
   readonly end: number;
+  /** The end of complete segments beyond `end` that the cluster lacks, and that no usable manifest lists. */
+  readonly unlistedEnd?: number;
   readonly bytes: number;
   /** The number of offsets before `start` that the manifest lists, but whose objects are all gone. */
   readonly expired?: number;
