@@ -288,8 +288,8 @@ export class PartitionLog implements CheckpointedLog {
    * Durably removes all records from `to` on, where a follower diverges from its leader. A corrupt range and the
    * records after it are quarantined instead of deleted.
    */
-  truncateTo(to: Offset): Promise<void> {
-    return this.#truncating(() => this.#truncation.truncateTo(to));
+  truncateTo(to: Offset, mayCopyAgain = () => true): Promise<void> {
+    return this.#truncating(() => this.#truncation.truncateTo(to, mayCopyAgain));
   }
 
   /** Empties the log and starts it again at `start`, without producer state. `restartAt` keeps that state. */

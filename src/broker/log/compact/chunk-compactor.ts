@@ -19,6 +19,7 @@ import {
   RecordFault,
   withRecordsSection,
 } from "../../../protocol/records/record-reader.js";
+import { readMarker } from "../producers/aborted-transaction-index-format.js";
 import { AbortedData, BatchFilter, type FilterRules, type LastRecord } from "./batch-filter.js";
 import { KeyHash } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
@@ -34,14 +35,22 @@ export interface Corruption {
   readonly detail: string;
 }
 
-export interface Indexed {
+/** The outcome so far of the transactions whose records were indexed as committed. */
+export interface Confirmed {
+  /** Whether a marker is yet to come. */
+  readonly awaitsMarker: boolean;
+  /** The offset of a marker that aborts such records, which proves that a transaction index is missing. */
+  readonly unindexedAbort: number | null;
+  readonly corruption: Corruption | null;
+}
+
+export interface Indexed extends Confirmed {
   /** The keys of all records below this offset are in the map. */
   readonly indexedTo: number;
   /** Whether the key map is full. */
   readonly full: boolean;
   readonly keys: number;
   readonly keysBytes: number;
-  readonly corruption: Corruption | null;
 }
 
 export interface Rewritten {
@@ -59,6 +68,9 @@ export class ChunkCompactor {
   readonly #hash: KeyHash;
   #fates: BatchFilter | null = null;
   #full = false;
+  /** The producers whose transactional records were indexed, and whose marker comes later. */
+  readonly #unconfirmed = new Set<bigint>();
+  #unindexedAbort: number | null = null;
 
   constructor(
     readonly aborted: AbortedData,
@@ -74,14 +86,43 @@ export class ChunkCompactor {
     let indexedTo = range.from;
     const visit = (batch: Uint8Array, header: BatchHeader): boolean => {
       const holdsKeys = !header.control && header.recordCount > 0 && header.lastOffset >= dirtyFrom;
-      const stoppedAt = holdsKeys && !this.aborted.holds(header) ? this.#indexBatch(batch, header, dirtyFrom) : null;
+      const isIndexed = holdsKeys && !this.aborted.holds(header);
+      if (isIndexed && header.transactional) this.#unconfirmed.add(header.producerId);
+      else this.#confirm(batch, header);
+      const stoppedAt = isIndexed ? this.#indexBatch(batch, header, dirtyFrom) : null;
       indexedTo = stoppedAt ?? header.lastOffset + 1;
       this.#full = stoppedAt !== null;
       return !this.#full;
     };
     // Stop once the map is full: existing keys must not be updated with offsets beyond `indexedTo`.
     const corruption = this.#full ? null : eachBatch(chunk, range, visit);
-    return { indexedTo, full: this.#full, keys: this.#keys.count, keysBytes: this.#keys.bytes, corruption };
+    return {
+      indexedTo,
+      full: this.#full,
+      keys: this.#keys.count,
+      keysBytes: this.#keys.bytes,
+      ...this.#confirmed(corruption),
+    };
+  }
+
+  /** Looks for the remaining markers in the batches from `indexedTo` on. */
+  confirm(chunk: Uint8Array, range: ChunkRange, indexedTo: number): Confirmed {
+    const corruption = eachBatch(chunk, range, (batch, header) => {
+      if (header.baseOffset >= indexedTo) this.#confirm(batch, header);
+      return this.#unconfirmed.size > 0;
+    });
+    return this.#confirmed(this.#unconfirmed.size > 0 ? corruption : null);
+  }
+
+  #confirm(batch: Uint8Array, header: BatchHeader): void {
+    // A later transaction can end first only if an operator has discarded the marker.
+    const isEnded = header.control || this.aborted.holds(header);
+    if (!isEnded || !this.#unconfirmed.delete(header.producerId) || !header.control) return;
+    if (readMarker(batch, 0, batch.length)?.commit === false) this.#unindexedAbort ??= header.baseOffset;
+  }
+
+  #confirmed(corruption: Corruption | null): Confirmed {
+    return { awaitsMarker: this.#unconfirmed.size > 0, unindexedAbort: this.#unindexedAbort, corruption };
   }
 
   /** @returns the offset of the first record whose key did not fit, or null */

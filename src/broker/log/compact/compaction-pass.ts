@@ -16,7 +16,7 @@ import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
 import { checkSpace, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compactor-worker-job.js";
 import { segmentLimitBytes } from "./compaction-disk-space.js";
-import type { Corruption, Indexed, Rewritten } from "./chunk-compactor.js";
+import type { Confirmed, Corruption, Indexed, Rewritten } from "./chunk-compactor.js";
 import {
   type CompactionLimits,
   type CompactionParts,
@@ -48,6 +48,7 @@ export class CompactionPass {
   readonly #share: MemoryShare;
   readonly #keysMaxBytes: number;
   #keysBytes = 0;
+  #awaitsMarker = false;
   readonly #report: { -readonly [Field in keyof PassReport]: PassReport[Field] };
 
   constructor(
@@ -80,6 +81,7 @@ export class CompactionPass {
   async run(): Promise<PassReport> {
     try {
       await this.#index();
+      await this.#confirm();
       await this.#rewrite();
     } catch (error) {
       const ended = this.#endOf(error);
@@ -94,7 +96,9 @@ export class CompactionPass {
 
   /** Failures that end the pass and leave the node running; null for others. */
   #endOf(error: unknown): PassEnded | null {
-    if (error instanceof PassEnded) return error;
+    // A truncation can shorten a segment while `#confirm` reads it.
+    if (error instanceof PassEnded)
+      return this.parts.state.cuts === this.#cuts ? error : new PassEnded("changed", "the log was truncated");
     if (error instanceof LogError && error.code === "corrupt-batch")
       return new PassEnded("damage", error.message, error.at);
     if (error instanceof LogError && error.code === "closed") return new PassEnded("changed", error.message);
@@ -121,7 +125,7 @@ export class CompactionPass {
       if (segment.next <= dirtyFrom) continue;
       const isWhole = await this.#each(segment, { step: "index", dirtyFrom }, (result) => {
         const { facts } = unpackOutput<Indexed>(result);
-        this.#check(facts.corruption);
+        this.#checkMarkers(facts);
         this.#report.indexedTo = Math.max(this.#report.indexedTo, facts.indexedTo);
         this.#report.keys = facts.keys;
         this.#report.keysFilled = Math.min(1, facts.keysBytes / this.#keysMaxBytes);
@@ -132,6 +136,28 @@ export class CompactionPass {
       if (!isWhole) return;
       this.#report.indexedTo = segment.next;
     }
+  }
+
+  /**
+   * A segment whose transaction index is missing looks like one without aborts. An aborted value would then replace the
+   * committed one, so nothing is rewritten until the markers of all indexed transactions have been read.
+   */
+  async #confirm(): Promise<void> {
+    const { indexedTo } = this.#report;
+    for (const segment of this.parts.state.segments.filter(({ next }) => next > indexedTo)) {
+      if (!this.#awaitsMarker) return;
+      await this.#each(segment, { step: "confirm", indexedTo }, (result) => {
+        this.#checkMarkers(unpackOutput<Confirmed>(result).facts);
+        return Promise.resolve(this.#awaitsMarker);
+      });
+    }
+  }
+
+  #checkMarkers({ awaitsMarker, unindexedAbort, corruption }: Confirmed): void {
+    this.#check(corruption);
+    if (unindexedAbort !== null)
+      throw new PassEnded("unindexed abort", "a transaction index is missing", unindexedAbort);
+    this.#awaitsMarker = awaitsMarker;
   }
 
   async #rewrite(): Promise<void> {
@@ -146,6 +172,7 @@ export class CompactionPass {
     await alone(async () => {
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
       state.noteCompacted(indexedTo, files.compacted);
+      files.compacted.raise(state.compactedTo); // the file may be behind, if recovery took the mark from the checkpoint
       files.compacted.write();
       await files.compacted.sync();
     });
@@ -226,7 +253,12 @@ export class CompactionPass {
    */
   async #each(
     segment: Segment,
-    step: { readonly step: string; readonly dirtyFrom?: number; readonly closesSegment?: boolean },
+    step: {
+      readonly step: string;
+      readonly dirtyFrom?: number;
+      readonly indexedTo?: number;
+      readonly closesSegment?: boolean;
+    },
     take: (result: Uint8Array, abortedInChunk: readonly AbortedTransaction[]) => Promise<boolean>,
   ): Promise<boolean> {
     const reader = new ChunkReader(segment, this.#buffers);

@@ -6,6 +6,7 @@
  *   begin     the last record of each producer
  *   aborted   aborted transactions of the next batches
  *   index     batches                                    the offset up to which keys are indexed
+ *   confirm   the batches after that offset              whether the indexed transactions have committed
  *   decide    none; the rules are parameters
  *   rewrite   batches                                    compacted batches
  */
@@ -49,6 +50,8 @@ export async function compactJob(
       return NOTHING;
     case "index":
       return packOutput(compactor.index(input, range(), number("dirtyFrom")), []);
+    case "confirm":
+      return packOutput(compactor.confirm(input, range(), number("indexedTo")), []);
     case "decide":
       compactor.begin({ ...readRules(number), isEverywhere: parameters["isEverywhere"] === true });
       return NOTHING;

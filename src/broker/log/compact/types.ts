@@ -36,10 +36,11 @@ export interface CompactionParts {
 /**
  * Why a pass ended early.
  * - "changed": the log was truncated, reset or closed, or its oldest segments were deleted.
+ * - "unindexed abort": the transaction index lacks the abort marker at which the pass ended.
  * - "stopped": the caller stopped the pass.
  * - "full": there is no disk space for a new segment in addition to the old ones.
  */
-export type EndReason = "damage" | "large batch" | "full" | "resources" | "changed" | "stopped";
+export type EndReason = "damage" | "unindexed abort" | "large batch" | "full" | "resources" | "changed" | "stopped";
 
 /** Ends a pass early. No data is lost: each segment is unchanged or completely compacted. */
 export class PassEnded extends Error {

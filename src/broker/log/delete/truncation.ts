@@ -46,14 +46,23 @@ export class Truncation {
   /**
    * If the truncation finds corrupt batches below `to`, it only marks them and removes nothing. They may be
    * committed, and so may the only intact copies of the batches after them.
+   * @param mayCopyAgain asked before the committed records below `to` are discarded too. If false, nothing is removed.
    */
-  async truncateTo(to: number): Promise<void> {
+  async truncateTo(to: number, mayCopyAgain: () => boolean): Promise<void> {
     const state = this.state;
     await this.taskQueue.retryWhileFull(() => this.writer.settle());
     if (to < state.end) await unlessExhausted(() => restoreFirstSnapshot(state, this.files));
     const point = await this.#cutPoint(to);
     if (typeof point === "number") return this.onCorrupt(point);
     const copiesAgain = this.#mustCopyAgain(to);
+    if (copiesAgain && !mayCopyAgain()) return;
+    if (copiesAgain)
+      this.services.world.logger.warn(
+        { log: state.key, to, compactedTo: state.compactedTo },
+        to < state.compactedTo && !this.#hasCorruptionFrom(to)
+          ? "log truncated into its compacted range: fetching the whole log from the leader again"
+          : "compacted log is corrupt: fetching the whole log from the leader again",
+      );
     if (to < state.end) {
       if (copiesAgain || point.end <= state.start) await this.#emptyInPlace();
       else if (!(await this.#cut(point))) return;
@@ -144,19 +153,12 @@ export class Truncation {
    * and the batches before it may be the last copies.
    */
   #mustCopyAgain(to: number): boolean {
-    const { compactedTo, corruption, end, key, settings } = this.state;
+    const { compactedTo, corruption, end, settings } = this.state;
     if (to >= end) return false;
     const isTorn = ({ base }: CorruptRange) => base >= (corruption.tornFrom ?? Infinity);
     const isCorrupt = settings.cleanupCompact && corruption.ranges.some((one) => one.next > to && !isTorn(one));
     const isTornWrite = corruption.ranges.some((one) => isTorn(one) && one.base <= to && to < one.next);
-    if ((to >= compactedTo || isTornWrite) && !isCorrupt) return false;
-    this.services.world.logger.warn(
-      { log: key, to, compactedTo },
-      isCorrupt
-        ? "compacted log is corrupt: fetching the whole log from the leader again"
-        : "log truncated into its compacted range: fetching the whole log from the leader again",
-    );
-    return true;
+    return isCorrupt || (to < compactedTo && !isTornWrite);
   }
 
   /** @returns false if it has found a corrupt batch, and removed nothing */
@@ -171,6 +173,7 @@ export class Truncation {
     await this.taskQueue.retryWhileFull(() =>
       this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base),
     );
+    await this.taskQueue.retryWhileFull(() => this.services.checkpoints.lowerCleaned(this.state.key, point.end));
     const cut = { end: point.end, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
     const kept = await this.services.searches.later(truncatedSegment(indexes, segment, cut));
     if (typeof kept === "number") {

@@ -13,7 +13,7 @@ export const CLEANED = "compacted-offset-checkpoint";
 export const LOG_STARTS = "log-start-offset-checkpoint";
 
 /**
- * The log start offset checkpoint ends with a checksum line, because a wrong offset would delete records. Older builds
+ * A checkpoint ends with a checksum line if a wrong offset would delete records or restore deleted keys. Older builds
  * read that line as an unknown partition. They write it back without the leading zero, which disables the check.
  */
 const SEAL = "~crc32c";

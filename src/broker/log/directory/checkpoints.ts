@@ -31,6 +31,8 @@ export interface FoundCheckpoints {
   readonly recoveryPoints: Map<string, number> | null;
   readonly logStarts: Map<string, number> | null;
   readonly cleaned: Map<string, number> | null;
+  /** An older build wrote the compacted offsets, without a checksum. */
+  readonly isCleanedUnsealed?: boolean;
 }
 
 export async function readCheckpoints({ disk, logger }: World, path: string): Promise<FoundCheckpoints> {
@@ -47,8 +49,11 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
       "checkpoint file is corrupt: resetting each log start offset to the first batch on disk",
     );
   // If this file is corrupt, the next compaction simply indexes all keys again.
-  const cleaned = decodeCheckpoint(await readAroundErrors(disk, `${path}/${CLEANED}`));
-  return { recoveryPoints, logStarts, cleaned };
+  const bytes = await readAroundErrors(disk, `${path}/${CLEANED}`);
+  const cleaned = decodeCheckpoint(bytes);
+  const isCleanedUnsealed =
+    bytes !== null && cleaned !== null && !encodeCheckpoint(cleaned, { isSealed: true }).equals(bytes);
+  return { recoveryPoints, logStarts, cleaned, isCleanedUnsealed };
 }
 
 /**
@@ -88,7 +93,7 @@ export class Checkpoints {
     const saver = (name: string, offsets: ReadonlyMap<string, number>) => {
       const save: CoalescedTask = new CoalescedTask(async () => {
         try {
-          const bytes = encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS });
+          const bytes = encodeCheckpoint(offsets, { isSealed: name !== RECOVERY_POINTS });
           await writeFileAtomically(space.disk, `${space.path}/${name}`, bytes);
           this.#owed.delete(save);
         } catch (error) {
@@ -102,6 +107,7 @@ export class Checkpoints {
     this.#saveRecoveryPoints = saver(RECOVERY_POINTS, this.#recoveryPoints);
     this.#saveLogStarts = saver(LOG_STARTS, this.#logStarts);
     this.#saveCleaned = saver(CLEANED, this.#cleaned);
+    if (found.isCleanedUnsealed === true) this.#owed.add(this.#saveCleaned);
   }
 
   /** The log's latest recovery point, which may not be written yet. Null for an unknown log. */
@@ -143,6 +149,21 @@ export class Checkpoints {
     this.#cleaned.set(key, to);
     if (dueMs !== null) this.#setDue(key, dueMs);
     await this.#saveCleaned.run();
+  }
+
+  /**
+   * Durably lowers the log's compacted offset to `to`. Call before records are appended there, or no pass would index
+   * their keys, and their tombstones would expire without having deleted anything.
+   */
+  async lowerCleaned(key: string, to: number): Promise<void> {
+    const known = this.cleanedTo(key) ?? 0;
+    if (known <= to) return;
+    try {
+      await this.saveCleaned(key, to, this.compactionDueMs(key));
+    } catch (error) {
+      this.#cleaned.set(key, known); // makes the retry write the file
+      throw error;
+    }
   }
 
   #dueName(key: string): string {

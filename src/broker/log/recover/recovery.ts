@@ -100,6 +100,9 @@ class Recovery {
       await writeMarkerFile(this.services.disk, directory.path, SUSPECT, `${tornFrom}`);
     for (const tail of scanned.overlapping) await this.#quarantine(tail).then(() => this.#trim(tail));
     for (const step of steps) await this.#perform(step, scanned, gap);
+    // A pass raises the mark first, so one of the two is corrupt if the checkpoint is ahead.
+    const isAhead = directory.compactedTo > 0 && compactedTo > directory.compactedTo;
+    await this.options.lowerCleaned?.(isAhead ? 0 : this.#end);
     this.#epochs.truncateFromEnd(this.#end);
     await this.#completeProducers(from);
     const lostBase = await this.#lostBase();
@@ -152,7 +155,7 @@ class Recovery {
       segment.times = new PagedIndex(TIMES, base, directory.files.get(segmentName(base, "timeindex")) ?? null);
       segment.lastAppendMs = modifiedMs;
       const previous = this.#segments.at(-1);
-      if (previous !== undefined) previous.mayEndEarly = !directory.files.has(GAPLESS);
+      if (previous !== undefined) previous.mayEndEarly = this.services.wasTakenOver && !directory.files.has(GAPLESS);
       this.#segments.push(segment);
     }
   }

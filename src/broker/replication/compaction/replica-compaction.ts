@@ -204,6 +204,7 @@ export class ReplicaCompaction {
     if (ended === null || ended.reason === "changed" || ended.reason === "stopped") return;
     const { reason, detail, at } = ended;
     logger.warn({ topic, partition, reason, detail, at }, "compaction of this log stopped, retrying later");
+    if (reason === "unindexed abort" && at !== null && !replica.log.isClosed) replica.log.repair.markUnindexed(at);
     if (reason === "damage" && at !== null)
       onCorruption(this.world, replica, new LogError("corrupt-batch", detail, at), replica.log.start);
   }

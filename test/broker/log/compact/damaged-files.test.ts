@@ -1,0 +1,139 @@
+/** A missing or corrupt file must not make compaction restore a deleted key or remove a latest value. */
+import { expect, test } from "vitest";
+import { CLEANED, decodeCheckpoint } from "../../../../src/broker/log/directory/checkpoint-file.js";
+import { GAPLESS, segmentName } from "../../../../src/broker/log/files/file-names.js";
+import { epoch } from "../../../../src/platform/base/branded-id-types.js";
+import { stampBase } from "../../../../src/protocol/records/batch.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
+import { buildMarker } from "../../../../src/protocol/records/control-records.js";
+import { MemoryDisk } from "../memory-disk.js";
+import { Incarnation, NOW, openLog, readAll, synced, turns } from "../world.js";
+
+const CHECKPOINT = `data/${CLEANED}`;
+const PRODUCER = { id: 7n, epoch: 0, sequence: 0 };
+const ABORT = buildMarker({ producerId: 7n, producerEpoch: 0, commit: false, coordinatorEpoch: 0 }, NOW);
+
+/** Each batch has its own segment. */
+async function open(disk: MemoryDisk) {
+  const life = new Incarnation(disk);
+  const directory = await life.open();
+  const settings = { segmentBytes: 100, cleanupCompact: true, cleanupDelete: false, deleteRetentionMs: 1 };
+  const log = await openLog(directory, settings);
+  const append = async (batch: Uint8Array) => {
+    stampBase(batch, 0, { offset: log.end, epoch: 0 });
+    log.appendAsFollower(batch, { fetchEpoch: epoch(0), nowMs: NOW });
+    await synced(log);
+    await turns(50);
+  };
+  const compact = (afterMs = 0, upTo = Number(log.end)) =>
+    log.compaction.run(
+      { nowMs: NOW + afterMs, upTo, forgetBelow: log.end },
+      { keysMaxBytes: 1 << 20, pace: () => Promise.resolve(true) },
+    );
+  return {
+    log,
+    append,
+    compact,
+    /** Takes `key=value`, or only the key for a tombstone. */
+    async write(...records: readonly string[]) {
+      for (const text of records) await append(buildBatch([record(text)]));
+    },
+    async expireTombstones() {
+      await compact();
+      await compact(10);
+    },
+    async stop() {
+      await log.close();
+      await directory.close(1n);
+      life.kill();
+    },
+  };
+}
+
+function record(text: string) {
+  const [key = "", value] = text.split("=");
+  return { key: Buffer.from(key), value: value === undefined ? null : Buffer.from(value), timestamp: NOW };
+}
+
+/** The log is compacted up to offset 1, and has a tombstone at offset 2. */
+async function withDirtyTombstone(): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  await first.write("k=deleted", "a=1");
+  await first.compact();
+  await first.write("k", "b=1", "c=1", "d=1");
+  await first.stop();
+  return disk;
+}
+
+test("no flipped bit in the checkpoint changes a compacted offset", async () => {
+  const bytes = (await withDirtyTombstone()).file(CHECKPOINT);
+  const offsets = Array.from({ length: 8 * bytes.length }, (_, bit) => {
+    const flipped = bytes.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
+    return decodeCheckpoint(flipped)?.get("t-0");
+  });
+  expect(new Set(offsets)).toEqual(new Set([1, undefined]));
+});
+
+test("a raised offset in the checkpoint of an older build does not restore a deleted key", async () => {
+  const disk = await withDirtyTombstone();
+  disk.damage(CHECKPOINT, () => Buffer.from("0\n1\nt 0 3\n"));
+  const { log, expireTombstones } = await open(disk);
+  await expireTombstones();
+  expect(readAll(log).includes("deleted")).toBe(false);
+});
+
+test("the checkpoint of an older build gets a checksum without a compaction pass", async () => {
+  const disk = await withDirtyTombstone();
+  disk.damage(CHECKPOINT, () => Buffer.from("0\n1\nt 0 1\n"));
+  await (await open(disk)).stop();
+  expect(disk.file(CHECKPOINT).includes("~crc32c")).toBe(true);
+});
+
+test("records that replace lost compacted segments are indexed, even after another restart", async () => {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  await first.write("a=1", "b=1", "c=1", "d=1", "e=1", "f=1");
+  await first.compact();
+  await first.stop();
+  for (const name of disk.names("data/t-0")) if (parseInt(name) >= 2) disk.remove(`data/t-0/${name}`);
+  const second = await open(disk);
+  await second.write("k=deleted", "k", "g=1", "h=1", "i=1");
+  await second.stop();
+  const { log, expireTombstones } = await open(disk);
+  await expireTombstones();
+  expect(readAll(log).includes("deleted")).toBe(false);
+});
+
+test.each([
+  ["within the pass", 4],
+  ["after the last segment of the pass", 2],
+])("an aborted value replaces nothing if the index of its marker is missing %s", async (_, upTo) => {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  await first.write("k=committed");
+  await first.append(buildBatch([record("k=aborted")], { producer: PRODUCER, transactional: true }));
+  await first.append(ABORT);
+  await first.write("a=1", "b=1");
+  await first.stop();
+  for (const kind of ["txnindex", "txnsum"] as const) disk.remove(`data/t-0/${segmentName(2, kind)}`);
+  const { log, compact } = await open(disk);
+  const report = await compact(0, upTo);
+  expect(readAll(log).includes("committed")).toBe(true);
+  expect(report?.ended).toMatchObject({ reason: "unindexed abort", at: 2 });
+  log.repair.markUnindexed(2);
+  await log.repair.replay(log.start);
+  expect((await compact(0, upTo))?.ended).toBeNull();
+  expect(["committed", "aborted"].map((value) => readAll(log).includes(value))).toEqual([true, false]);
+});
+
+test("a missing segment of a log that an older build wrote is not a compaction gap", async () => {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  await first.write("a=1", "b=1", "c=1", "d=1");
+  await first.stop();
+  for (const name of disk.names("data/t-0"))
+    if (parseInt(name) === 1 || name === GAPLESS) disk.remove(`data/t-0/${name}`);
+  const { compact } = await open(disk);
+  expect((await compact())?.ended).toMatchObject({ reason: "damage", at: 1 });
+});
