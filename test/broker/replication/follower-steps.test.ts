@@ -116,9 +116,16 @@ describe("a log with corruption at its readable end and more data after it", () 
     ["the leader has the corrupt range", { first: 50 }],
     ["nothing was committed there", { highWatermark: 50 }],
     ["the logs diverge earlier", { diverging: { epoch: 3, end: 30 } }],
-  ])("is kept whole while it is in ISR or ELR, even if %s", (_, change) =>
+    ["the leader has deleted the corrupt range", { error: "OFFSET_OUT_OF_RANGE", logStart: 60 }],
+    ["the corrupt range is in tiered storage", { error: "OFFSET_MOVED_TO_TIERED_STORAGE" }],
+  ] as const)("is kept whole while it is in ISR or ELR, even if %s", (_, change) =>
     expect(onReply({ ...ours, isElectable: true }, reply(change))).toEqual({ do: "delay" }),
   );
+
+  test("is not restarted within the leader's first batch while it is in ISR or ELR", () =>
+    expect(onReply({ ...log(20, 20, []), isCorrupt: true, isElectable: true }, reply({ first: 18 }))).toEqual({
+      do: "delay",
+    }));
 
   test("is not discarded just because the corruption is at its start", () =>
     expect(

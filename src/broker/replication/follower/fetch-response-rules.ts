@@ -54,38 +54,40 @@ export type FollowerStep =
   /** Retry later: another broker is the leader, or the leader's or follower's metadata is stale. */
   | { readonly do: "delay" };
 
+/**
+ * An electable replica discards only records that the leader has deleted or never committed. A response says nothing
+ * about the records after a corrupt range, so such a log is unchanged until the replica has left the ISR and the ELR.
+ */
 export function onReply(log: FollowerLog, reply: LeaderReply): FollowerStep {
+  const step = stepFor(log, reply);
+  const mayDiscardCommitted = step.do === "set-aside" || (step.do !== "append" && log.isCorrupt);
+  return mayDiscardCommitted && log.isElectable ? { do: "delay" } : step;
+}
+
+function stepFor(log: FollowerLog, reply: LeaderReply): FollowerStep {
   if (reply.error === "OFFSET_OUT_OF_RANGE" && reply.logStart >= 0) {
     // Reset only if the leader has deleted all our records, or our log is empty and starts beyond the leader's log end.
     const isDeleted = log.end < reply.logStart || (log.end === reply.logStart && !log.isElectable);
     if (isDeleted || (log.start === log.end && !log.isCorrupt)) return { do: "reset", start: reply.logStart };
     return { do: "delay" };
   }
-  if (reply.error === "OFFSET_MOVED_TO_TIERED_STORAGE")
-    return { do: log.isCorrupt && log.isElectable ? "delay" : "restart-at-tier" };
+  if (reply.error === "OFFSET_MOVED_TO_TIERED_STORAGE") return { do: "restart-at-tier" };
   // An epoch that no leader has had comes from a corrupt epoch checkpoint. All its entries from there on are wrong.
   if (reply.error === "UNKNOWN_LEADER_EPOCH" && log.lastEpoch > log.newestLeaderEpoch)
-    return setAside(log, Math.max(log.start, log.endOfEpoch(log.newestLeaderEpoch).end));
+    return { do: "set-aside", from: Math.max(log.start, log.endOfEpoch(log.newestLeaderEpoch).end) };
   if (reply.error !== "NONE") return { do: "delay" };
-  if (reply.diverging !== null)
-    return log.isCorrupt && log.isElectable
-      ? { do: "delay" }
-      : { do: "truncate", to: truncationPoint(log, reply.diverging) };
+  if (reply.diverging !== null) return { do: "truncate", to: truncationPoint(log, reply.diverging) };
   // The leader has not reached our last epoch at this offset, so a flipped bit has raised it.
   const { firstEpoch = null } = reply;
   if (firstEpoch !== null && firstEpoch >= 0 && firstEpoch < log.lastEpoch)
-    return setAside(log, Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)));
+    return { do: "set-aside", from: Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)) };
   // DeleteRecords may move the log start offset into a batch, but batches are sent whole (KAFKA-6975).
   if (log.start === log.end && reply.first !== null && reply.first < log.start) return { do: "start-within-batch" };
   // Other partitions may have filled the response, so an empty result does not prove that the leader can read the
   // records.
   return log.isCorrupt && (reply.first !== null || reply.highWatermark <= log.end)
-    ? setAside(log, log.end)
+    ? { do: "set-aside", from: log.end }
     : { do: "append" };
-}
-
-function setAside(log: FollowerLog, from: number): FollowerStep {
-  return log.isElectable ? { do: "delay" } : { do: "set-aside", from };
 }
 
 /**

@@ -36,7 +36,8 @@ export function processPartitionReply(
   const { log } = replica;
   // A repair has begun or ended since the request was sent.
   if (replica.busy || (replica.hasReportedLoss ? !replica.isRefetching : sent.epoch === UNCOUNTED)) return "delay";
-  const step = onReply(new OwnLog(parts, replica, sent.lastEpoch), reply);
+  const own = new OwnLog(parts, replica, sent.lastEpoch);
+  const step = onReply(own, reply);
   if (step.do === "append") return append(parts, followed, reply, sent);
   // The leader has not checked the epoch of an unsynced fetch, so its response must not delete anything.
   if (step.do === "delay" || sent.isUnsynced === true) return "delay";
@@ -75,15 +76,15 @@ export function processPartitionReply(
         return replica.exclusively(() => log.resetTo(log.start));
       // The repair of a corrupt range in the diverging part ends in a refetch, which first verifies the leader's log.
       if (!replica.hasReportedLoss && log.repair.ranges.some(({ next }) => next > step.to)) return "delay";
-      world.events.notePartition(log, { kind: "log-truncated", from: log.end, to: step.to });
-      world.logger.info(
-        { ...where, to: step.to, epoch: reply.diverging?.epoch },
-        "truncated: log diverges from the leader's",
-      );
       return replica.exclusively(async () => {
-        await log.truncateTo(toOffset(step.to));
-        // The truncation found corruption and removed nothing.
-        if (log.end > step.to) followed.delay(world.clock.nowMs() + TRUNCATION_RETRY_MS);
+        await log.truncateTo(toOffset(step.to), () => own.leaveEligible());
+        // The truncation removed nothing: it found corruption, or the replica is still electable.
+        if (log.end > step.to) return followed.delay(world.clock.nowMs() + TRUNCATION_RETRY_MS);
+        world.events.notePartition(log, { kind: "log-truncated", from: where.from, to: step.to });
+        world.logger.info(
+          { ...where, to: step.to, epoch: reply.diverging?.epoch },
+          "truncated: log diverges from the leader's",
+        );
       });
     case "set-aside":
       // A wrong leader epoch is corruption like any other: its repair has the leader verify these offsets first.
@@ -171,6 +172,16 @@ class OwnLog implements FollowerLog {
     // Until the new broker epoch is committed, an ISR expansion that was requested before the report can succeed.
     if (this.replica.hasReportedLoss && coordination.isReportingLoss) return true;
     return isElectable(coordination, nodeId, this.replica.log);
+  }
+
+  /**
+   * Asks the controller to remove the replica from the ISR and the ELR. A diverged replica cannot rejoin them.
+   * @returns whether it has left both
+   */
+  leaveEligible(): boolean {
+    if (!this.isElectable) return true;
+    if (!this.parts.coordination.isReportingLoss) this.replica.reportLoss();
+    return false;
   }
 
   endOfEpoch(epoch: number): { readonly epoch: number; readonly end: number } {
