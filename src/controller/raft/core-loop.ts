@@ -161,6 +161,8 @@ export class CoreLoop {
         this.#noChunksUntilMs = this.world.clock.nowMs() + NO_CHUNKS_MS;
         return void this.#events.push({ kind: "install-failed", point: effect.point });
       case "install":
+        // Its last chunk did not fit. The core already expects another transfer, which uses the same file.
+        if (this.#events.some(({ kind }) => kind === "install-failed")) return;
         this.#installing = this.#install(effect);
         return this.world.own(this.#installing, "installing a snapshot");
       case "repaired":

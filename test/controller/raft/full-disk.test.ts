@@ -1,8 +1,9 @@
 /** A quorum on full disks. With FULL_DISK=all, the disk fills at every disk call of a member's lifetime in turn. */
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { startQuorum } from "../../../src/controller/raft/quorum-implementation.js";
 import type { Quorum } from "../../../src/controller/raft/quorum-interfaces.js";
+import { SnapshotFiles } from "../../../src/controller/raft/store/snapshot-files.js";
 import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { FOLDER, Nodes, PORT, TextMachine, type TestNode } from "./nodes.js";
 
@@ -30,6 +31,26 @@ test("a leader without disk space steps down, acknowledges nothing, and catches 
   full.up = true;
   await nodes.commit("d");
   expect(full.machine.texts).toEqual(nodes.leader()?.machine.texts);
+});
+
+test("a snapshot that did not fit on the disk is not installed next to a later one", async () => {
+  nodes = await Nodes.start(3, { snapshotEntries: 20, segmentBytes: 2000 });
+  await nodes.commit("a");
+  const full = nodes.nodes.find((node) => node !== nodes.leader()) as TestNode;
+  volumeOf(full).leaveFree(0);
+  full.up = false;
+  await nodes.commit("b".repeat(5_000)); // installations wait for this write
+  full.host.freeze();
+  for (let i = 0; i < 100; i++) await nodes.commit(`${i} ${"x".repeat(100)}`);
+  await nodes.until("the log is cut", () => (nodes.leader()?.quorum.status().logStart ?? 0) > 20);
+  full.host.resume();
+  const install = vi.spyOn(SnapshotFiles.prototype, "install");
+  await nodes.sim.sleep(10_000);
+  volumeOf(full).leaveFree(Infinity);
+  full.up = true;
+  await nodes.commit("d");
+  expect(install).toHaveBeenCalledOnce();
+  install.mockRestore();
 });
 
 test("a member with a full disk grants no vote, and shuts down without waiting", async () => {
