@@ -466,14 +466,15 @@ describe("a replica that may have discarded data waits for all other replicas", 
     expect([cluster.p.leader, cluster.p.unchecked]).toEqual([1, undefined]);
   });
 
-  test("even if it is reassigned as the only replica", () => {
+  test("and cannot be reassigned as the only replica until then", () => {
     const cluster = afterDiscard();
     const partitions = [{ topic: "t", partition: 0, replicas: ids(1) }];
-    cluster.admin({ kind: "reassign-partitions", partitions, factorMayChange: true });
-    expect(cluster.p).toMatchObject({ leader: null, replicas: [1, 2, 3], removing: [2, 3] });
-    cluster.crash(2);
-    expect(cluster.compare({ 1: [1, 8], 2: [1, 9] })).toBe("2");
-    cluster.propose(1, 2);
+    const command = { kind: "reassign-partitions", partitions, factorMayChange: true } as const;
+    const { results } = cluster.do(decideAdmin(cluster.image, command, cluster.context));
+    expect(results).toMatchObject([{ error: "INVALID_REPLICA_ASSIGNMENT" }]);
+    expect(cluster.p).toMatchObject({ leader: null, replicas: [1, 2, 3], removing: [] });
+    for (const id of [2, 3]) unregister(cluster, id);
+    cluster.admin(command);
     expect(cluster.p).toMatchObject({ leader: 1, replicas: [1], removing: [] });
   });
 });

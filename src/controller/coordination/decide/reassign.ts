@@ -102,7 +102,14 @@ function begun(
       `the current and target replicas together exceed the limit of ${REPLICAS_MAX}: reassign the partition in several steps`,
     );
   const next = withMembers(image, p, members, rules);
-  const last = finished(image, { ...p, ...next, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch }, rules);
+  const begins = { ...p, ...next, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch };
+  // No later change of the ISR would finish this reassignment if the removed replicas are permanently lost.
+  if (removing.length > 0 && target.every((id) => p.isr.includes(id)) && awaitsComparison(image, begins, target))
+    throw new AdminItemError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      "the election waits to compare a crashed replica with those that would be removed: start their brokers, or unregister them if they are permanently lost, and try again",
+    );
+  const last = finished(image, begins, rules);
   const isSo =
     same(members.replicas, p.replicas) && same(members.adding, p.adding) && same(members.removing, p.removing);
   return last ?? (isSo ? null : next);
@@ -119,10 +126,14 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   const members: Members = { replicas: without(p.replicas, p.removing), adding: [], removing: [] };
   const minInSync = Math.max(rules.minIsr(members), Math.min(2, members.replicas.length));
   if (members.replicas.filter((id) => p.isr.includes(id)).length < minInSync) return null;
-  // The comparison may find committed records that only a removed replica has.
-  if (p.leader === null && members.replicas.some((id) => needsComparison(image, p, id))) return null;
+  if (awaitsComparison(image, p, members.replicas)) return null;
   const next = withMembers(image, p, members, rules);
   return next.leader === null ? null : next;
+}
+
+/** The comparison may find committed records that only a replica outside `target` has. */
+function awaitsComparison(image: ClusterImage, p: PartitionImage, target: readonly NodeId[]): boolean {
+  return p.leader === null && target.some((id) => needsComparison(image, p, id));
 }
 
 /**
