@@ -7,7 +7,8 @@ export interface ComparisonWait {
   readonly awaited: readonly number[];
 }
 
-export const COMPARISON_LIMIT = "the wait ends after 10 s, or after 5 minutes if recovery discarded the end of a log";
+export const COMPARISON_LIMIT =
+  "the wait ends after 10 s, but if recovery discarded the end of a log, it lasts until all replicas run, for up to 5 minutes";
 
 /**
  * Clients cannot see which replicas are unchecked, but the controller would have elected any other eligible replica

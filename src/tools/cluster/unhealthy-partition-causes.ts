@@ -234,7 +234,7 @@ export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }
 export function comparisonNotes(unhealthy: readonly UnhealthyPartition[], { offer }: Adviser): readonly string[] {
   if (!unhealthy.some((one) => hasCode(one, "comparing-logs"))) return [];
   return [
-    `a replica that crashed may lack the newest records, so start the brokers that its election waits for; ${COMPARISON_LIMIT}; if a broker is permanently lost, ${offer("kontiki brokers unregister ID")} ends the wait now`,
+    `a replica that crashed may lack the newest records, so start the brokers that its election waits for; ${COMPARISON_LIMIT}; if a broker is permanently lost, ${offer("kontiki brokers unregister ID")} ends the wait for it`,
   ];
 }
 

@@ -234,7 +234,7 @@ for (const cast of [RAFT, ZOOKEEPER]) {
     await startAlone(on, 2);
     const { text } = await run(on, (client) => status(client));
     expect(text).toContain("no leader: broker 2 crashed, and the election waits to compare logs with broker 3");
-    expect(text).toContain('"kontiki brokers unregister ID" ends the wait now');
+    expect(text).toContain('"kontiki brokers unregister ID" ends the wait for it');
     expect(on.isr()).toEqual([3]);
     expect((await run(on, (client) => unregisterBroker(client, 3))).text).not.toContain("give-up");
     await on.until("it leads", () => on.leader() === 2, 1_000);
