@@ -171,6 +171,7 @@ export class CompactionPass {
     // The compaction mark must be durable before any record below it is removed.
     await alone(async () => {
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
+      files.markIfGapless(state);
       state.noteCompacted(indexedTo, files.compacted);
       files.compacted.raise(state.compactedTo); // the file may be behind, if recovery took the mark from the checkpoint
       files.compacted.write();

@@ -12,7 +12,7 @@
  * retries the write.
  */
 import { CoalescedTask } from "../../../platform/base/coalesced-task.js";
-import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
@@ -154,12 +154,17 @@ export class Checkpoints {
   /**
    * Durably lowers the log's compacted offset to `to`. Call before records are appended there, or no pass would index
    * their keys, and their tombstones would expire without having deleted anything.
+   *
+   * A full disk must not block the startup, so the file is then removed until it can be written again. Without it, a
+   * pass indexes all keys.
    */
   async lowerCleaned(key: string, to: number): Promise<void> {
     const known = this.cleanedTo(key) ?? 0;
     if (known <= to) return;
     try {
-      await this.saveCleaned(key, to, this.compactionDueMs(key));
+      if (await unlessExhausted(() => this.saveCleaned(key, to, this.compactionDueMs(key)))) return;
+      await unlinkDurably(this.#space.disk, `${this.#space.path}/${CLEANED}`);
+      await unlessExhausted(() => this.#saveCleaned.run());
     } catch (error) {
       this.#cleaned.set(key, known); // makes the retry write the file
       throw error;

@@ -214,6 +214,7 @@ export class LogDirectory {
         settings: which.settings,
         nowMs: this.#world.clock.wallMs(),
         saveStart: (start) => unlessExhausted(() => this.#checkpoints.saveLogStart(key, start)),
+        saveCleaned: (to) => unlessExhausted(() => this.#checkpoints.saveCleaned(key, to)),
         lowerCleaned: (to) => this.#checkpoints.lowerCleaned(key, to),
         defersTorn: which.defersTorn === true,
         beforeDiscard: () => this.crash.noteDiscard(which),

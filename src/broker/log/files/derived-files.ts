@@ -81,9 +81,8 @@ export class DerivedFiles {
   }
 
   /** Writes the `GAPLESS` marker if it applies. It is not synced, because its loss only suspends a check. */
-  markIfGapless({ settings, segments }: LogState): void {
-    if (!this.#services.wasTakenOver || this.#isMarkedGapless || !settings.cleanupCompact || segments.length === 1)
-      return;
+  markIfGapless({ compactedTo, settings, segments }: LogState): void {
+    if (this.#isMarkedGapless || (!settings.cleanupCompact && compactedTo === 0) || segments.length === 1) return;
     if (segments.some(({ mayEndEarly }) => mayEndEarly)) return;
     writeSmallFile(this.#services.disk, this.path(GAPLESS), new Uint8Array(0));
     this.#isMarkedGapless = true;

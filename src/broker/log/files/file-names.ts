@@ -39,8 +39,8 @@ export const JOURNAL_SPACE = "kontiki-journal-room";
 export const COMPACTED = "compacted";
 
 /**
- * Kontiki-specific marker of a compacted log after a takeover: each segment ends where the next begins, as on any other
- * node, so a gap is a missing file. A log that Kafka compacted may never get it.
+ * Kontiki-specific marker of a compacted log: each segment ends where the next begins, so a gap is a missing file. A
+ * log that Kafka compacted before a takeover may never get it.
  */
 export const GAPLESS = "gapless";
 

@@ -31,6 +31,8 @@ export interface RecoveryOptions {
   readonly nowMs: number;
   /** Keeps the batches after a write that a power loss may have torn. The caller resolves it: see `tornFrom`. */
   readonly defersTorn?: boolean;
+  /** Saves the compacted offset in the checkpoint. @returns false if the disk is full */
+  readonly saveCleaned?: (to: number) => Promise<boolean>;
   /** Durably lowers the compacted offset in the checkpoint, if it is higher. */
   readonly lowerCleaned?: (to: number) => Promise<void>;
   /** Records durably that data is about to be discarded: see `RecoveryPlan.discards`. */

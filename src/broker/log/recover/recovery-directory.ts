@@ -33,6 +33,8 @@ export class RecoveryDirectory {
   snapshots: readonly number[] = [];
   /** Whether there was no segment, or an index of a segment after the last. */
   lacksNewestSegment = false;
+  /** Whether there was an index without a segment between the first and the last segment. */
+  lacksInnerSegment = false;
   /** The offset of the start marker (delete/start-marker.ts), or null. */
   startMarker: number | null = null;
   #producers: ReadonlySet<number> = new Set();
@@ -61,6 +63,7 @@ export class RecoveryDirectory {
   /** Removes temporary files and segments below the log start offset. @returns the remaining segments, oldest first */
   async load(entries: readonly DiskEntry[], start: number): Promise<readonly SegmentFile[]> {
     const segments: SegmentFile[] = [];
+    const indexed = new Set<number>();
     let newestBase = 0;
     for (const { kind, name, bytes, modifiedMs, isLinked = false } of entries) {
       if (this.slice.isOver()) await this.slice.next();
@@ -72,12 +75,18 @@ export class RecoveryDirectory {
       this.files.set(name, bytes);
       const parsed = parseSegmentName(name);
       if (parsed?.suffix === "log") segments.push({ base: parsed.base, bytes, modifiedMs, isLinked });
-      else if (parsed !== null && INDEX_KINDS.includes(parsed.suffix)) newestBase = Math.max(newestBase, parsed.base);
+      else if (parsed !== null && INDEX_KINDS.includes(parsed.suffix)) {
+        indexed.add(parsed.base);
+        newestBase = Math.max(newestBase, parsed.base);
+      }
     }
     segments.sort((a, b) => a.base - b.base);
     this.lacksNewestSegment = (segments.at(-1)?.base ?? -1) < newestBase;
     const first = segments.findLastIndex(({ base }) => base <= start);
     for (const { base } of segments.splice(0, Math.max(0, first))) await this.removeSegment(base);
+    for (const { base } of segments) indexed.delete(base);
+    const [oldest, newest] = [segments[0]?.base ?? 0, segments.at(-1)?.base ?? 0];
+    this.lacksInnerSegment = [...indexed].some((base) => base > oldest && base < newest);
     return segments;
   }
 

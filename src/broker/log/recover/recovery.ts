@@ -12,6 +12,8 @@
  */
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
+import { CompactionCheckpoint } from "../compact/compaction-checkpoint.js";
 import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
@@ -85,6 +87,7 @@ class Recovery {
     };
     const compactedTo = Math.max(directory.compactedTo, this.options.cleanedTo ?? 0);
     const noted = new LeaderEpochCache(epochs?.entries);
+    await this.#allowEarlyEnds(compactedTo);
     const { from, scanned, hasSnapshot } = await this.#scan(planScan(found), { noted, compactedTo });
     this.#end = scanned.end;
 
@@ -102,6 +105,7 @@ class Recovery {
     for (const step of steps) await this.#perform(step, scanned, gap);
     // A pass raises the mark first, so one of the two is corrupt if the checkpoint is ahead.
     const isAhead = directory.compactedTo > 0 && compactedTo > directory.compactedTo;
+    if (isAhead) await this.#restoreMark(compactedTo);
     await this.options.lowerCleaned?.(isAhead ? 0 : this.#end);
     this.#epochs.truncateFromEnd(this.#end);
     await this.#completeProducers(from);
@@ -154,10 +158,39 @@ class Recovery {
       segment.offsets = new PagedIndex(OFFSETS, base, directory.files.get(segmentName(base, "index")) ?? null);
       segment.times = new PagedIndex(TIMES, base, directory.files.get(segmentName(base, "timeindex")) ?? null);
       segment.lastAppendMs = modifiedMs;
-      const previous = this.#segments.at(-1);
-      if (previous !== undefined) previous.mayEndEarly = this.services.wasTakenOver && !directory.files.has(GAPLESS);
       this.#segments.push(segment);
     }
+  }
+
+  /**
+   * Kafka's compaction may have ended segments early. The log can outlive the node's record of the takeover, but the
+   * takeover has set its compaction mark above all such gaps, and has left no index without a segment.
+   */
+  async #allowEarlyEnds(compactedTo: number): Promise<void> {
+    const { disk, wasTakenOver } = this.services;
+    const directory = this.#directory;
+    if (directory.files.has(GAPLESS) || (!wasTakenOver && compactedTo === 0)) return;
+    if (!wasTakenOver && directory.lacksInnerSegment) {
+      // Recovery removes that index, so the next startup needs the marker.
+      await unlessExhausted(() => writeMarkerFile(disk, directory.path, GAPLESS));
+      return;
+    }
+    for (const [i, segment] of this.#segments.entries()) {
+      const following = this.#segments[i + 1];
+      segment.mayEndEarly = following !== undefined && (wasTakenOver || following.base <= compactedTo);
+    }
+  }
+
+  /**
+   * Copies the checkpoint's offset to the mark, because the entry is about to be reset and may be the correct one. It
+   * may also be the corrupt one, so it is first raised to stay ahead if a crash prevents the reset.
+   */
+  async #restoreMark(to: number): Promise<void> {
+    await this.options.saveCleaned?.(to + 1);
+    const mark = new CompactionCheckpoint(this.services.disk, this.#directory.path);
+    mark.raise(to);
+    mark.write();
+    await mark.sync();
   }
 
   /** The marker counts like an entry of the checkpoint, and remains until that entry is written. */

@@ -1,13 +1,14 @@
 /** A missing or corrupt file must not make compaction restore a deleted key or remove a latest value. */
 import { expect, test } from "vitest";
+import { encodeMark } from "../../../../src/broker/log/compact/compaction-checkpoint.js";
 import { CLEANED, decodeCheckpoint } from "../../../../src/broker/log/directory/checkpoint-file.js";
-import { GAPLESS, segmentName } from "../../../../src/broker/log/files/file-names.js";
+import { COMPACTED, GAPLESS, segmentName } from "../../../../src/broker/log/files/file-names.js";
 import { epoch } from "../../../../src/platform/base/branded-id-types.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { buildMarker } from "../../../../src/protocol/records/control-records.js";
 import { MemoryDisk } from "../memory-disk.js";
-import { Incarnation, NOW, openLog, readAll, synced, turns } from "../world.js";
+import { Incarnation, NOW, openLog, readAll, recordsOf, synced, turns } from "../world.js";
 
 const CHECKPOINT = `data/${CLEANED}`;
 const PRODUCER = { id: 7n, epoch: 0, sequence: 0 };
@@ -136,4 +137,56 @@ test("a missing segment of a log that an older build wrote is not a compaction g
     if (parseInt(name) === 1 || name === GAPLESS) disk.remove(`data/t-0/${name}`);
   const { compact } = await open(disk);
   expect((await compact())?.ended).toMatchObject({ reason: "damage", at: 1 });
+});
+
+/** A log with one segment per offset, and a compaction mark at 4. */
+async function withMark(isRemoved: (name: string) => boolean): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  await first.write("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1");
+  await first.stop();
+  disk.put(`data/t-0/${COMPACTED}`, encodeMark(4));
+  for (const name of disk.names("data/t-0").filter(isRemoved)) disk.remove(`data/t-0/${name}`);
+  return disk;
+}
+
+test("a log that Kafka compacted opens whole on a node without a takeover", async () => {
+  const disk = await withMark((name) => [1, 3].includes(parseInt(name)) || name === GAPLESS);
+  await (await open(disk)).stop();
+  const { log, compact } = await open(disk);
+  expect(recordsOf(readAll(log)).map(({ offset }) => offset)).toEqual([0, 2, 4, 5, 6]);
+  expect((await compact())?.ended).toBeNull();
+});
+
+test.each([
+  ["the log is marked as gapless", 1, (name: string) => parseInt(name) === 1],
+  ["its index remains", 1, (name: string) => name === segmentName(1, "log") || name === GAPLESS],
+  ["it follows the mark", 4, (name: string) => parseInt(name) === 4 || name === GAPLESS],
+])("a missing segment is not a compaction gap if %s, even after a restart", async (_, at, isRemoved) => {
+  const disk = await withMark(isRemoved);
+  await (await open(disk)).stop();
+  const { compact } = await open(disk);
+  expect((await compact())?.ended).toMatchObject({ reason: "damage", at });
+});
+
+test("a log opens on a full disk, and its entry above the log end does not survive a power loss", async () => {
+  const disk = await withMark(() => false);
+  disk.put(`data/t-0/${COMPACTED}`, encodeMark(9));
+  disk.put(CHECKPOINT, Buffer.from("0\n1\nt 0 9\n"));
+  const directory = await new Incarnation(disk).open();
+  disk.full = true;
+  expect((await openLog(directory)).end).toBe(7);
+  expect(directory.services.checkpoints.cleanedTo("t-0")).toBe(7);
+  disk.powerLoss(() => 0);
+  expect(disk.names("data")).not.toContain(CLEANED);
+});
+
+test("a lowered mark is restored from the checkpoint, even if no pass runs before the next restart", async () => {
+  const disk = await withMark(() => false);
+  const first = await open(disk);
+  await first.compact();
+  await first.stop();
+  disk.damage(`data/t-0/${COMPACTED}`, () => encodeMark(2));
+  await (await open(disk)).stop();
+  expect((await open(disk)).log.parts.state.compactedTo).toBe(6);
 });
