@@ -12,6 +12,7 @@ import { storeError } from "./bucket.js";
 import {
   BLOCK_BYTES,
   type BlockEntry,
+  cutSegment,
   type Documents,
   newId,
   type SegmentEntry,
@@ -25,8 +26,14 @@ import { UploadStopped } from "./tier-problems.js";
 /** Small enough for a single PUT, so no multipart upload can be left behind. */
 const OBJECT_BYTES = 4 * BLOCK_BYTES;
 
+/** A stored block that is copied with its old checksum, so that reads still reject it. */
+export interface CorruptBlock {
+  readonly entry: BlockEntry;
+  readonly content: Uint8Array;
+}
+
 /** Reads and verifies up to one block of the offsets [from, upTo). */
-export type ReadBlock = (from: number, upTo: number) => Promise<ReadRecords>;
+export type ReadBlock = (from: number, upTo: number) => Promise<ReadRecords | CorruptBlock>;
 
 /** The offsets [base, next) of a local segment, or of one in the bucket. */
 export interface Piece {
@@ -86,8 +93,11 @@ export class GenerationWriter {
       blocks.push(...filled.blocks);
       from = filled.next;
     }
-    this.document("index", blocks, id);
-    return { ...spanOf(blocks), base: blocks[0]?.base ?? base, next, id, objects, position, appendedMs };
+    // A corrupt block is copied whole, so it may reach into the next piece.
+    const index = blocks.map((block) => ({ ...cutSegment(block, next), bytes: block.bytes }));
+    this.document("index", index, id);
+    const span = spanOf(blocks.map((block) => cutSegment(block, next)));
+    return { ...span, base: blocks[0]?.base ?? base, next, id, objects, position, appendedMs };
   }
 
   /** Waits for all writes. @returns the error of one that has failed */
@@ -119,7 +129,8 @@ export class GenerationWriter {
       let from = base;
       while (from < next && object.size + BLOCK_BYTES <= OBJECT_BYTES) {
         if (this.#failure !== null) throw this.#failure;
-        const block = object.add(await read(from, next));
+        const found = await read(from, next);
+        const block = "entry" in found ? object.addCorrupt(found) : object.add(found);
         if (block !== null) blocks.push(block);
         from = block?.next ?? next;
       }
@@ -180,20 +191,31 @@ class DataObject {
   add(read: ReadRecords): BlockEntry | null {
     const position = this.size;
     const aborted = encodeAborted(read.aborted);
-    const end = position + bytesTotal(read.parts) + aborted.length;
-    if (end > this.bytes.length) {
-      const larger = Buffer.allocUnsafeSlow(end);
-      this.bytes.copy(larger, 0, 0, position);
-      this.bytes = larger;
-    }
-    for (const part of [...read.parts, aborted]) {
-      this.bytes.set(part, this.size);
-      this.size += part.length;
-    }
+    this.#append([...read.parts, aborted]);
+    const end = this.size;
     read.release();
     const span = spanOfBatches(this.bytes.subarray(position, end - aborted.length));
     const crc = crc32c(this.bytes.subarray(position, end));
     return span.bytes === 0 ? null : { ...span, object: this.number, position, abortedBytes: aborted.length, crc };
+  }
+
+  addCorrupt({ entry, content }: CorruptBlock): BlockEntry {
+    const position = this.size;
+    this.#append([content]);
+    return { ...entry, object: this.number, position };
+  }
+
+  #append(parts: readonly Uint8Array[]): void {
+    const end = this.size + bytesTotal(parts);
+    if (end > this.bytes.length) {
+      const larger = Buffer.allocUnsafeSlow(end);
+      this.bytes.copy(larger, 0, 0, this.size);
+      this.bytes = larger;
+    }
+    for (const part of parts) {
+      this.bytes.set(part, this.size);
+      this.size += part.length;
+    }
   }
 }
 

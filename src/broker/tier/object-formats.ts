@@ -120,8 +120,8 @@ export function spanOf(parts: readonly Span[]): Span {
   return span;
 }
 
-/** Ends a segment at `end`. Its size is then unknown, and omitting it only retains more. */
-export function cutSegment(segment: SegmentEntry, end: number): SegmentEntry {
+/** Ends a segment or a block at `end`. Its size is then unknown, and omitting it only retains more. */
+export function cutSegment<T extends Span>(segment: T, end: number): T {
   return segment.next <= end
     ? segment
     : { ...segment, next: end, recordsEnd: Math.min(segment.recordsEnd, end), bytes: 0 };

@@ -25,9 +25,8 @@ export async function rebuildList(remote: RemoteLog, row: TierRow, end: number):
   let from = row.start;
   const found = end > row.start ? await indexedSegments(remote, row, end) : [];
   const redundant = redundantIds(found, row.start, end);
-  for (const segment of found) {
-    if (segment.next <= from || (await findLostSegment(remote, [segment], Infinity)) !== null) continue;
-    if (redundant.has(segment.id) && (await unlessLost(readBlocks(remote, segment))) === null) continue;
+  for (const segment of await usableSegments(remote, found, redundant, { start: row.start, end })) {
+    if (segment.next <= from) continue;
     const last = run.at(-1);
     const next = last?.next ?? from;
     const overlaps = last !== undefined && segment.base < next;
@@ -38,7 +37,7 @@ export async function rebuildList(remote: RemoteLog, row: TierRow, end: number):
       run.length = 0;
     } else if (overlaps) {
       run.pop();
-      if (last.base < segment.base) run.push(cutSegment(last, segment.base));
+      if (Math.max(last.base, row.start) < segment.base) run.push(cutSegment(last, segment.base));
     }
     if (agrees) run.push(segment);
   }
@@ -72,7 +71,23 @@ function redundantIds(segments: readonly SegmentEntry[], start: number, end: num
   return ids;
 }
 
-/** Verifies the checksums, so that a corrupt segment is not preferred to an intact one. */
+/** The complete segments. One with a corrupt block is omitted only if the remaining ones have its offsets. */
+async function usableSegments(
+  remote: RemoteLog,
+  found: readonly SegmentEntry[],
+  redundant: ReadonlySet<string>,
+  { start, end }: Pick<TierRow, "start" | "end">,
+): Promise<readonly SegmentEntry[]> {
+  let usable: SegmentEntry[] = [];
+  for (const segment of found) if ((await findLostSegment(remote, [segment], Infinity)) === null) usable.push(segment);
+  for (const segment of usable.filter(({ id }) => redundant.has(id))) {
+    const isIntact = (await unlessLost(readBlocks(remote, segment))) !== null;
+    if (!isIntact && redundantIds(usable, start, end).has(segment.id)) usable = usable.filter((one) => one !== segment);
+  }
+  return usable;
+}
+
+/** Verifies the checksums. */
 async function readBlocks(remote: RemoteLog, { id }: SegmentEntry): Promise<void> {
   for (const entry of await remote.read(id, "index")) await remote.download({ id, entry });
 }

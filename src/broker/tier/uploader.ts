@@ -3,8 +3,8 @@ import type { TierRow } from "../../controller/metadata/tier-table.js";
 import { assert } from "../../platform/base/assert.js";
 import { offset } from "../../platform/base/branded-id-types.js";
 import { bytesTotal } from "../../platform/base/bytes.js";
+import { crc32c } from "../../platform/base/crc32c.js";
 import type { MemoryPool } from "../../platform/world/memory-backpressure-pool.js";
-import { ObjectStoreError } from "../../platform/world/object-store.js";
 import type { ReadRecords } from "../log/read/read-records.js";
 import { AwaitsRepair } from "../log/partition-log.js";
 import { encodeResumePoint } from "../log/resume-point.js";
@@ -12,8 +12,17 @@ import { isCorruption, onCorruption, readIntact } from "../replication/leader/co
 import { inMemory } from "../replication/leader/tiered-reads.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { BlockSource } from "./block-cache.js";
-import { GenerationWriter, type Piece } from "./generation-writer.js";
-import { BLOCK_BYTES, type Manifest, type SegmentList, spanOf, type TopicDescription } from "./object-formats.js";
+import { type CorruptBlock, GenerationWriter, type Piece } from "./generation-writer.js";
+import {
+  BLOCK_BYTES,
+  type BlockEntry,
+  corruptObject,
+  type Manifest,
+  type SegmentList,
+  spanOf,
+  type TopicDescription,
+} from "./object-formats.js";
+import { unlessLost } from "./restore/search-bucket.js";
 import { headersOf } from "./select-batches.js";
 import { UploadStopped } from "./tier-problems.js";
 import { uploadPauseMs } from "./upload-pause-ms.js";
@@ -165,27 +174,40 @@ export class Uploader {
     return read;
   };
 
-  async #readStored(id: string, from: number, upTo: number): Promise<ReadRecords> {
+  /** Returns the next block. If an object is gone, for example by the cleaner, the next plan uses the other copy. */
+  async #readStored(id: string, from: number, upTo: number): Promise<ReadRecords | CorruptBlock> {
     const { remote, row } = this.source;
     if (!this.isLeading()) throw new UploadStopped();
-    try {
-      const entry = (await remote.read(id, "index")).find(({ next }) => next > from);
-      if (entry === undefined) return inMemory([], from, upTo);
-      // The segment may be garbage, whose loss must not be recorded in `remote`.
-      const { batches, aborted } = await remote.asOf(row).download({ id, entry });
-      const cut = [...headersOf(batches)].find(([{ baseOffset }]) => baseOffset >= upTo)?.[1];
-      await this.#pace(batches.length);
-      return { ...inMemory([batches.subarray(0, cut)], from, Math.min(entry.next, upTo)), aborted };
-    } catch (error) {
-      if (!(error instanceof ObjectStoreError)) throw error;
-      // If the cleaner has deleted it, the next plan uses the other copy.
-      if (error.code === "missing") throw new UploadStopped();
-      if (error.code !== "corrupt") throw error;
-      throw new UploadStopped(
-        `${error.message}: restore that object, or delete the records below offset ${upTo}`,
-        upTo,
-      );
-    }
+    const index = await unlessLost(remote.read(id, "index"));
+    if (index === null) throw new UploadStopped();
+    // Pieces begin with a block. After a cut in an offset gap, `from` is inside a block that was already copied.
+    const entry = index.find(({ base }) => base >= from);
+    if (entry === undefined || entry.base >= upTo) return inMemory([], from, upTo);
+    // The segment may be garbage, whose loss must not be recorded in `remote`.
+    const block = await unlessLost(remote.asOf(row).download({ id, entry }));
+    await this.#pace(entry.bytes);
+    if (block === null) return await this.#readCorrupt(id, entry);
+    const { batches, aborted } = block;
+    const cut = [...headersOf(batches)].find(([{ baseOffset }]) => baseOffset >= upTo)?.[1];
+    return { ...inMemory([batches.subarray(0, cut)], from, Math.min(entry.next, upTo)), aborted };
+  }
+
+  /** The original will be deleted, so two reads must agree: a faulty response must not replace an intact block. */
+  async #readCorrupt(id: string, entry: BlockEntry): Promise<CorruptBlock> {
+    const { remote, replica } = this.source;
+    const key = remote.key(id, `${entry.object}.log`);
+    const size = entry.bytes + entry.abortedBytes;
+    const range = { start: entry.position, end: entry.position + size };
+    const read = () => unlessLost(remote.bucket.get(key, (bytes) => bytes, range));
+    const [content, again] = [await read(), await read()];
+    if (content === null || again === null) throw new UploadStopped();
+    if (Buffer.compare(content, again) !== 0 || crc32c(content) === entry.crc) throw corruptObject(key);
+    if (content.length !== size) throw new UploadStopped();
+    remote.bucket.world.logger.warn(
+      { topic: replica.topic, partition: replica.partition, key, from: entry.base, to: entry.next },
+      "copying a corrupt block to a new object: its records stay unreadable",
+    );
+    return { entry, content };
   }
 
   async #pace(bytes: number): Promise<void> {

@@ -1,6 +1,8 @@
 /** A manifest is lost while the bucket also has garbage. */
 import { expect, test } from "vitest";
 import { decodeDocument, type Documents, encodeDocument } from "../../../src/broker/tier/object-formats.js";
+import { headersOf } from "../../../src/broker/tier/select-batches.js";
+import { crc32c } from "../../../src/platform/base/crc32c.js";
 import { damage, KEPT, OFFLOADED, uploaded } from "./damaged-bucket.js";
 import { range, TieredStage } from "./tiered-stage.js";
 
@@ -29,6 +31,55 @@ async function restartLeader(stage: TieredStage, lost: readonly string[] = []): 
   if (lost.length > 0) damage(stage, lost, "remove");
   stage.cluster.node(2).start();
   await stage.leads(2);
+}
+
+/** Restarts the leader without its manifest, and waits for the new one. */
+async function rebuild(stage: TieredStage, lost: readonly string[] = []): Promise<void> {
+  const { generation } = stage.row;
+  await restartLeader(stage, [...stage.keys(".manifest").slice(-1), ...lost]);
+  await stage.sim.sleep(5_000);
+  expect(stage.row.generation).toBeGreaterThan(generation);
+}
+
+/** Replaces a segment with one block for each list of offsets. @param name its keys without the suffix */
+function storeSegment(stage: TieredStage, name: string, blocks: readonly (readonly number[])[]): void {
+  const { objects } = stage.bucket;
+  const batches = new Map<number, Uint8Array>();
+  for (const bytes of stage.keys(".log").map((key) => objects.get(key) as Uint8Array))
+    for (const [header, at] of headersOf(bytes)) batches.set(header.baseOffset, bytes.subarray(at, at + header.bytes));
+  const parts: Uint8Array[] = [];
+  const index = blocks.map((offsets) => {
+    const bytes = Buffer.concat(offsets.map((at) => batches.get(at) as Uint8Array));
+    const position = Buffer.concat(parts).length;
+    parts.push(bytes);
+    const next = Math.max(...offsets) + 1;
+    const span = { base: Math.min(...offsets), next, recordsEnd: next, maxTimestampMs: stage.wallMs };
+    return { ...span, bytes: bytes.length, object: 0, position, abortedBytes: 0, crc: crc32c(bytes) };
+  });
+  objects.set(`${name}.0.log`, Buffer.concat(parts));
+  objects.set(`${name}.index`, encodeDocument(`${name}.index`, index));
+}
+
+/** Corrupts the segment's first block. */
+function flipBit({ bucket }: TieredStage, name: string): void {
+  const bytes = Buffer.from(bucket.objects.get(`${name}.0.log`) as Uint8Array);
+  bytes.writeUInt8(bytes.readUInt8(100) ^ 1, 100);
+  bucket.objects.set(`${name}.0.log`, bytes);
+}
+
+/** The offsets below `end` at which a fetch returns no records. */
+async function unreadable(stage: TieredStage, end: number): Promise<number[]> {
+  const offsets: number[] = [];
+  for (const at of range(0, end)) if ((await stage.fetch({ t: at }))[0]?.batches.length === 0) offsets.push(at);
+  return offsets;
+}
+
+/** Adds a third segment. `second` has the offsets [4, 8), and is copied although it is not redundant. */
+async function withLaterSegments() {
+  const { stage } = await withAbandonedUpload();
+  await uploaded(stage, 4);
+  await stage.offloaded();
+  return { stage, second: (stage.keys(".index")[2] ?? "").replace(".index", "") };
 }
 
 async function expectReadableAfterSweeps(stage: TieredStage): Promise<void> {
@@ -72,18 +123,53 @@ test("a rebuild uses the other copy if one has corrupt data", async () => {
   expect(await stage.read()).toEqual(range(0, 9));
 });
 
-test("a rebuild that cannot copy a corrupt segment continues once its records are deleted", async () => {
-  const { stage } = await withAbandonedUpload();
-  await uploaded(stage, 4);
-  await stage.offloaded();
-  const key = stage.keys(".log")[2] ?? "";
-  stage.bucket.objects.set(key, new Uint8Array(stage.bucket.objects.get(key)?.length ?? 0));
-  await restartLeader(stage, stage.keys(".manifest").slice(-1));
-  const status = () => stage.services().tier.status(stage.replica());
-  await stage.until("it is reported", () => status()?.lasting?.lostEnd === 8);
-  await stage.deleteRecords(8);
-  await stage.sim.sleep(20_000);
-  expect(await stage.read(8)).toEqual(range(8, 13));
+test("a corrupt block that a rebuild copies stays corrupt, and all other blocks are readable", async () => {
+  const { stage, second } = await withLaterSegments();
+  storeSegment(stage, second, [range(4, 6), range(6, 8)]);
+  flipBit(stage, second);
+  await rebuild(stage);
+  expect(await unreadable(stage, 13)).toEqual([4, 5]);
+  expect(await stage.read(6)).toEqual(range(6, 13));
+});
+
+test("a rebuild keeps a segment with a corrupt block if its other copy is incomplete", async () => {
+  const { stage, committed, abandoned } = await withAbandonedUpload();
+  storeSegment(stage, committed, [range(0, 2), range(2, 4)]);
+  flipBit(stage, committed);
+  await rebuild(stage, [`${abandoned}.0.log`]);
+  expect(await unreadable(stage, 9)).toEqual([0, 1]);
+});
+
+test("a corrupt block that is cut does not hide the records of the next segment", async () => {
+  const { stage, second } = await withLaterSegments();
+  storeSegment(stage, second, [range(4, 9), [9]]);
+  flipBit(stage, second);
+  await rebuild(stage);
+  expect(await unreadable(stage, 13)).toEqual(range(4, 8));
+});
+
+test("a rebuild copies a segment that is cut in an offset gap", async () => {
+  const { stage, second } = await withLaterSegments();
+  storeSegment(stage, second, [[4, 5, 6, 9]]);
+  // Ends the test if the copy repeats a block forever.
+  let reads = 0;
+  stage.bucket.inject({
+    outage: "fail",
+    when: ({ op, key }) => op === "get" && key === `${second}.0.log` && ++reads > 20,
+  });
+  await rebuild(stage);
+  expect(await stage.read()).toEqual([...range(0, 7), ...range(8, 13)]);
+});
+
+test("a rebuild does not copy a segment of which only deleted records remain", async () => {
+  const { stage, abandoned } = await withAbandonedUpload();
+  storeSegment(stage, abandoned, [range(0, 6)]);
+  await stage.deleteRecords(5);
+  await stage.until("a manifest has the new start", () => stage.row.generation > 2);
+  const before = stage.keys(".log");
+  await rebuild(stage);
+  expect(stage.keys(".log").filter((key) => !before.includes(key))).toEqual([]);
+  expect(await stage.read(5)).toEqual(range(5, 9));
 });
 
 test("the cleaner spares former garbage that a rebuilt manifest references as the only copy", async () => {
