@@ -17,6 +17,7 @@ import { slowReplicas } from "../../controller/metadata/replica-disk-condition.j
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings, PartitionLog } from "../log/partition-log.js";
+import { LeaderVerification } from "./follower/leader-verification.js";
 import {
   advanceHighWatermark,
   checkLeader,
@@ -104,8 +105,7 @@ export class Replica {
   #reportedInEpoch = -1;
   /** A corrupt range was reported as a loss, at startup or later, and is not repaired yet. */
   #isLost: boolean;
-  /** The role in which the leader has verified its log from the given offset on. */
-  #verified: { readonly role: Role; readonly from: number } | null = null;
+  readonly verification = new LeaderVerification(() => this.parts.nowMs());
   #corruptionLoggedMs = -Infinity;
   /** Rules of a topic that has become durable. They apply once everything committed is synced. */
   #stricter: TopicRules | null = null;
@@ -199,7 +199,7 @@ export class Replica {
 
   /** Whether this follower fetches from its first corrupt range, to replace the rest of its log with the leader's. */
   get isRefetching(): boolean {
-    return this.#verified?.role === this.role && this.#verified.from <= (this.corruptFrom ?? -1);
+    return this.verification.covers(this.role, this.corruptFrom ?? -1);
   }
 
   /** The first corrupt offset that is known. Closed segments are not checked before they are read. */
@@ -236,7 +236,7 @@ export class Replica {
 
   /** Called once the leader has verified the records that this follower will discard. */
   refetch(): void {
-    this.#verified = { role: this.role, from: this.log.intact.end };
+    this.verification.note(this.role, this.log.intact.end);
     this.reportLoss();
     this.notifyMoved();
   }
@@ -250,7 +250,7 @@ export class Replica {
 
   #forgetLoss(): void {
     this.#isLost = false;
-    this.#verified = null;
+    this.verification.forget();
     this.#reportedInEpoch = -1;
   }
 

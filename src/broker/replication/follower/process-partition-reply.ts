@@ -41,6 +41,7 @@ export function processPartitionReply(
   if (step.do === "append") return append(parts, followed, reply, sent);
   // The leader has not checked the epoch of an unsynced fetch, so its response must not delete anything.
   if (step.do === "delay" || sent.isUnsynced === true) return "delay";
+  if (step.do !== "restart-at-tier" && replica.verification.expire()) return "delay";
   const where = { topic: log.topic, partition: log.partition, from: log.end, highWatermark: replica.highWatermark };
   switch (step.do) {
     case "reset": {
@@ -67,6 +68,7 @@ export function processPartitionReply(
       // If the bucket has lost objects, this log may be the last copy of their records.
       const discardedEnd = log.bytes === 0 ? 0 : Math.min(log.end, point.offset, replica.tier?.row.end ?? 0);
       if (discardedEnd > log.start && (parts.tier?.skippableEnd(replica) ?? 0) < discardedEnd) return "delay";
+      if (replica.verification.expire()) return "delay"; // only now, because that check can take a whole outage
       world.logger.info({ ...where, to: point.offset }, "log restarts after the records that are in tiered storage");
       return replica.exclusively(() => log.restartAt(point));
     }

@@ -160,6 +160,24 @@ test("a follower with a wrong leader epoch keeps its batches until the leader ha
   expect(await values()).toEqual(VALUES);
 });
 
+test("a follower whose refetch was delayed has the leader verify its copy again", async () => {
+  const [, b] = await written(1);
+  const { machine } = stage.cluster.node(b);
+  const verify = vi.spyOn(RepairSources.prototype, "verify").mockResolvedValue(false);
+  const truncate = vi.spyOn(PartitionLog.prototype, "truncateTo");
+  void replicaOn(b)?.reportCorruption(offset(2));
+  await stage.until("it asks the leader", () => verify.mock.calls.length > 0);
+  replicaOn(b)?.refetch(); // as after a successful verification
+  machine.freeze();
+  await stage.sim.sleep(5_000);
+  machine.resume();
+  await stage.sim.sleep(20_000);
+  expect(truncate).not.toHaveBeenCalled();
+  verify.mockRestore();
+  await stage.inSync(2);
+  expect(await values()).toEqual(VALUES);
+});
+
 describe("a flipped bit that raises the leader epoch before a torn batch", () => {
   const raised = (batch: Buffer | undefined) => {
     const copy = Buffer.from(batch ?? []);
