@@ -145,9 +145,11 @@ export class LeadershipDrain implements Drainer {
   #successors(replica: Replica): readonly NodeId[] {
     if (replica.role.name !== "leader") return [];
     const { view } = replica.role;
-    const mayLead = (id: NodeId) => id !== view.self && isAlive(this.coordination.image, id);
-    const inSync = maximalIsr(view).filter(mayLead);
-    return inSync.length > 0 ? inSync : (this.#partition(replica)?.elr.filter(mayLead) ?? []);
+    const { image } = this.coordination;
+    const inSync = maximalIsr(view).filter((id) => id !== view.self && isAlive(image, id));
+    // A broker with a stalled disk or late heartbeats counts as stopping, but is elected as soon as that ends.
+    const isRunning = (id: NodeId) => image.broker(id)?.fenced === false;
+    return inSync.length > 0 ? inSync : (this.#partition(replica)?.elr.filter(isRunning) ?? []);
   }
 
   #partition({ topicId, partition }: Replica) {

@@ -139,6 +139,18 @@ test("a leader reports the acks=1 records that a paused follower lacks when it s
   stage.cluster.node(follower).machine.resume();
 });
 
+test("a leader that shuts down also waits for an eligible follower that is suspect but not fenced", async () => {
+  await start(1, { "broker.session.timeout.ms": "8000", "min.insync.replicas": "2" }, 2);
+  const [leader = -1, follower = -1] = stage.partitions()[0]?.replicas ?? [];
+  stage.cluster.node(follower).machine.freeze();
+  await stage.until("it has left the ISR", () => outside(follower).length === 1);
+  await stage.sim.sleep(100);
+  expect(await append(leader, 1)).toMatchObject({ error: "NONE" });
+  const { broke } = await stage.replicas(leader).parts.coordination.shutdown.leave({ waitMs: 0, moveMs: 5_000 });
+  expect(broke.join()).toContain("acks=1 records are lost");
+  stage.cluster.node(follower).machine.resume();
+});
+
 test("a node that waits for a paused broker does not claim that the broker is stopping", async () => {
   await start(3);
   stage.cluster.node(3).machine.freeze();
