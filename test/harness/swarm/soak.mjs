@@ -5,6 +5,7 @@ import { draw, saveFailure, simulator } from "./plans.mjs";
 import { KINDS, POINTS } from "./report.mjs";
 
 const { shrink } = simulator("shrink-failing-plan.js");
+const { DEGRADED_KINDS } = simulator("faults/injector-registry.js");
 const NARROW_PER_FULL = 2;
 /** With this many full plans, every kind of fault has to take effect and every coverage point has to be reached. */
 const COVERING_SEEDS = 200;
@@ -44,8 +45,10 @@ export async function playSoak(players, report, { salt, minutes, seeds, mutants,
   await Promise.all(failed.map((one) => minimize(players, one, keep, shrinkSeconds * 1000)));
   if (seeds < Infinity && counted() < seeds)
     report.failures.push(`only ${counted()} of ${seeds} ${only ?? "full"} plans count`);
+  // Only narrow plans have these faults.
+  const kinds = KINDS.filter((kind) => only !== "full" || !DEGRADED_KINDS.includes(kind));
   if (tally.counting >= COVERING_SEEDS)
-    report.failures.push(...tally.lacks({ seeds: 0, kinds: KINDS, points: POINTS }).slice(tally.violations.length));
+    report.failures.push(...tally.lacks({ seeds: 0, kinds, points: POINTS }).slice(tally.violations.length));
   await checkDeterminism(players, report, [draw(only ?? "full", `${salt}-`, 1)]);
 }
 
