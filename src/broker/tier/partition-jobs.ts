@@ -32,6 +32,11 @@ export class PartitionJobs {
     return [this.#failures.get("upload"), ...this.#failures.values()].find((one) => one?.message)?.message ?? null;
   }
 
+  get uploadProblem(): string | null {
+    const message = this.#failures.get("upload")?.message ?? "";
+    return message === "" ? null : message;
+  }
+
   /** Why the job fails despite its retries, or null. */
   lastingProblem(name: JobName): string | null {
     const failure = this.#failures.get(name);

@@ -64,10 +64,15 @@ function unreadableRecords({ replica, row, remote, jobs }: LedPartition): TierPr
   );
   const found = unreadable ?? lost;
   if (found === undefined || replica.log.start <= row.start) return null;
+  const detail = [unreadable, lost].flatMap((one) => one?.error.message ?? []).join("; in addition, ");
+  const lostEnd = Math.min((lost ?? found).end, replica.log.start, jobs.lostEnd ?? Infinity);
+  if (found !== lost) return { code: "object-unreadable", detail, lostEnd };
+  if (found.manifest === undefined) return { code: "object-lost", detail, lostEnd };
+  // A lost manifest is a reason to delete records only once its rebuild has found some to be lost.
   return {
-    code: found === lost ? "object-lost" : "object-unreadable",
-    detail: [unreadable, lost].flatMap((one) => one?.error.message ?? []).join("; in addition, "),
-    lostEnd: Math.min((lost ?? found).end, replica.log.start, jobs.lostEnd ?? Infinity),
+    code: jobs.lostEnd === undefined ? "upload-failing" : "object-lost",
+    detail: `${detail}; ${jobs.uploadProblem ?? "the leader is rebuilding the list of segments"}`,
+    lostEnd,
   };
 }
 

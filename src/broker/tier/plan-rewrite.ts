@@ -26,7 +26,7 @@ export async function planRewrite(parts: PlanParts, { replica, remote, row }: Bl
   const manifest = await unlessLost(remote.manifest(row)); // the cache may still have it
   const intact = manifest && (await unlessLost(listUpTo(remote, manifest, lostFrom)));
   // A rebuild also reads garbage, whose loss must not be recorded in `remote`.
-  const list = intact ? { ...intact, copyFrom: Infinity } : await rebuildList(remote.asOf(row), row, lostFrom);
+  const list = intact ? { ...intact, copyFrom: Infinity } : await rebuildList(remote.asOf(row), log, row, lostFrom);
   // Replicas roll at different offsets, so a segment can continue in the local log.
   const shared = list.segments.find(({ base, next }) => base < lostFrom && lostFrom < next && next <= row.end);
   const isWhole = shared !== undefined && (await findLostSegment(remote, [shared], Infinity)) === null;

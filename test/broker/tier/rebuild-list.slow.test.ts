@@ -4,7 +4,7 @@ import { decodeDocument, type Documents, encodeDocument } from "../../../src/bro
 import { headersOf } from "../../../src/broker/tier/select-batches.js";
 import { crc32c } from "../../../src/platform/base/crc32c.js";
 import { damage, KEPT, OFFLOADED, uploaded } from "./damaged-bucket.js";
-import { range, TieredStage } from "./tiered-stage.js";
+import { range, TIERED, TieredStage } from "./tiered-stage.js";
 
 const DELAY_MS = 30_000;
 const DELAYED = { "kontiki.remote.log.delete.delay.ms": String(DELAY_MS) };
@@ -203,4 +203,115 @@ test("a segment that was cut to upload its remainder again does not make older r
   await stage.alter({ "retention.bytes": String(Math.round((bytes * 10) / 13)) });
   await stage.sim.sleep(5_000);
   expect(stage.row.start).toBe(0);
+});
+
+const problemOf = (stage: TieredStage) => stage.services(2).tier.status(stage.replica(2))?.lasting;
+
+async function expectStoppedRebuild(stage: TieredStage, lost: readonly string[]): Promise<void> {
+  const { generation } = stage.row;
+  await restartLeader(stage, [...stage.keys(".manifest").slice(-1), ...lost]);
+  await stage.sim.sleep(10_000);
+  expect(stage.row.generation).toBe(generation);
+  await expect(stage.read()).rejects.toThrow("KAFKA_STORAGE_ERROR");
+}
+
+/** Broker 3 stores the offsets [0, 4) without a commit, and broker 2 replaces them after an unclean election. */
+async function afterUncleanElection() {
+  const stage = await TieredStage.make({ "unclean.leader.election.enable": "true" }, [3, 2], {
+    "kontiki.remote.log.delete.delay.ms": "900000",
+  });
+  stage.cluster.node(2).stop();
+  await stage.until("it has stopped", () => !stage.cluster.node(2).isUp);
+  const heal = stage.bucket.inject({ outage: "fail", when: ({ op, key }) => op === "put" && key.endsWith("manifest") });
+  await stage.write(5, { key: "replaced" });
+  await stage.until("the segment is stored", () => stage.keys(".index").length > 0);
+  await stage.sim.sleep(500);
+  const abandoned = stage.keys();
+  stage.cluster.node(3).stop();
+  await stage.until("it has stopped", () => !stage.cluster.node(3).isUp);
+  heal();
+  stage.cluster.node(2).start();
+  await stage.leads(2);
+  await uploaded(stage, 5);
+  const committed = stage.keys().filter((key) => !abandoned.includes(key) && /\.(log|index)$/.test(key));
+  await uploaded(stage, 4);
+  await stage.offloaded();
+  return { stage, committed };
+}
+
+test("a rebuild does not replace a lost segment with records that an unclean election discarded", async () => {
+  const { stage, committed } = await afterUncleanElection();
+  await expectStoppedRebuild(stage, committed);
+  expect(problemOf(stage)).toMatchObject({ code: "object-lost", lostEnd: 4 });
+});
+
+test("a rebuild ignores records that an unclean election discarded", async () => {
+  const { stage } = await afterUncleanElection();
+  await rebuild(stage);
+  expect(await stage.read()).toEqual(range(0, 9));
+  expect((await stage.fetch({ t: 0 }))[0]?.batches.includes("replaced")).toBe(false);
+});
+
+test.each(["intact", "corrupt", "lost"])(
+  "other records of the same epoch stop a rebuild, without advice to delete records (committed data: %s)",
+  async (state) => {
+    const { stage, committed, abandoned } = await withAbandonedUpload();
+    const { objects } = stage.bucket;
+    stage.bucket.inject({ outage: "fail", when: ({ op }) => op === "remove" });
+    const data = Buffer.from(objects.get(`${committed}.0.log`) as Uint8Array);
+    for (const [, position] of headersOf(data)) data.writeUInt32BE(0, position + 17); // each batch's checksum
+    const blocks = decodeDocument(`${abandoned}.index`, objects.get(`${abandoned}.index`) as Uint8Array);
+    const index = (blocks as Documents["index"]).map((block) => ({ ...block, crc: crc32c(data) }));
+    objects.set(`${abandoned}.index`, encodeDocument(`${abandoned}.index`, index));
+    objects.set(`${abandoned}.0.log`, data);
+    const intact = objects.get(`${committed}.0.log`) as Uint8Array;
+    if (state === "corrupt") flipBit(stage, committed);
+    await expectStoppedRebuild(stage, state === "lost" ? [`${committed}.0.log`] : []);
+    expect(problemOf(stage)?.code).toBe("upload-failing");
+    expect(problemOf(stage)?.detail).toContain(`${abandoned}.index`);
+
+    objects.set(`${committed}.0.log`, intact);
+    damage(stage, [`${abandoned}.index`], "remove");
+    await stage.sim.sleep(20_000);
+    expect(await stage.read()).toEqual(range(0, 9));
+  },
+);
+
+test("a corrupt block in which two segments overlap does not stop a rebuild", async () => {
+  const { stage, second } = await withLaterSegments();
+  storeSegment(stage, second, [range(4, 10)]);
+  flipBit(stage, second);
+  await rebuild(stage);
+  expect(await unreadable(stage, 13)).toEqual(range(4, 8));
+});
+
+/** Compaction leaves offset gaps before, between and after the uploaded segments. */
+async function formerlyCompacted() {
+  const stage = await TieredStage.empty({ "log.cleaner.backoff.ms": "500" });
+  const compacted = { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "retention.ms": "-1" };
+  await stage.create("t", { ...compacted, "internal.segment.bytes": "5000" }, [2]);
+  for (const at of range(0, 21)) await stage.write(1, { key: at % 4 === 0 && at < 20 ? "k" : `k${at % 20}` });
+  await stage.write(4, { key: "k" });
+  await stage.sim.sleep(30_000);
+  const offsets = await stage.read();
+  expect(offsets.slice(0, 6)).toEqual([1, 2, 3, 5, 6, 7]);
+  await stage.alter({ "cleanup.policy": "delete" });
+  await stage.alter(TIERED);
+  await stage.offloaded();
+  return { stage, offsets };
+}
+
+test.each([false, true])("a rebuild accepts the gaps of compaction (abandoned upload: %s)", async (isAbandoned) => {
+  const { stage, offsets } = await formerlyCompacted();
+  stage.bucket.inject({ outage: "fail", when: ({ op }) => op === "remove" });
+  if (isAbandoned) storeSegment(stage, (stage.keys(".index")[0] ?? "").replace(/\w{16}\.index$/, "0".repeat(16)), [[1, 2, 3, 5]]);
+  await rebuild(stage);
+  expect(await stage.read()).toEqual(offsets);
+});
+
+test("a rebuild does not mistake a lost segment for a gap of compaction", async () => {
+  const { stage } = await formerlyCompacted();
+  const index = stage.keys(".index")[0] ?? "";
+  await expectStoppedRebuild(stage, [index, index.replace(".index", ".0.log")]);
+  expect(problemOf(stage)?.detail).toContain("restore the lost objects, including the manifest");
 });
