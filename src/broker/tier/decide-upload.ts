@@ -6,6 +6,8 @@ import type { LocalSegment } from "./segment-rules.js";
 export interface UploadFacts {
   readonly row: TierRow;
   readonly objects: ObjectsState;
+  /** Reads have found a page lost. The checks of `objects` cover only the pages of local segments. */
+  readonly hasLostPage: boolean;
   readonly leaderEpoch: number;
   readonly logStart: number;
   /** This leader has committed a manifest with the current start and topic settings. */
@@ -20,9 +22,10 @@ export interface UploadFacts {
  */
 export type UploadStep = "extend" | "rewrite" | "await-roll" | "none";
 
-export function decideUpload({ row, objects, leaderEpoch, logStart, isDescribed, firstDue }: UploadFacts): UploadStep {
+export function decideUpload(facts: UploadFacts): UploadStep {
+  const { row, objects, hasLostPage, leaderEpoch, logStart, isDescribed, firstDue } = facts;
   if (logStart > pendingFrom(row)) return "extend"; // a later manifest may fill the gap
-  if (objects.name === "lost" && hasRecords(row)) return "rewrite";
+  if ((objects.name === "lost" || hasLostPage) && hasRecords(row)) return "rewrite";
   // A new generation in each leader epoch turns the previous leader's unfinished upload into garbage.
   if (row.leaderEpoch !== leaderEpoch || !isDescribed) return "extend";
   return firstDue === undefined ? "none" : firstDue.indexed ? "extend" : "await-roll";

@@ -10,8 +10,9 @@ const FAILURES_MAX = 8;
 interface Needed {
   /** The object is no longer needed once the log starts at this offset. */
   readonly end: number;
-  /** Set for a manifest, which is also no longer needed once it is replaced. */
-  readonly manifest?: string;
+  /** Set for a manifest, which is also no longer needed once it is replaced, and for a page that it lists. */
+  readonly manifest?: string | null;
+  readonly page?: string;
 }
 
 interface FailedRead extends Needed {
@@ -43,7 +44,7 @@ export class LostObjects {
     } catch (thrown) {
       const error = storeError(thrown);
       const isKnown = [...this.#failures].some(
-        ({ end, manifest }) => end === needed.end && manifest === needed.manifest,
+        ({ end, manifest, page }) => end === needed.end && (page ?? manifest) === (needed.page ?? needed.manifest),
       );
       if (!isKnown && this.#failures.size < FAILURES_MAX)
         this.#failures.add({ ...needed, read, error, state: "suspected" });
@@ -53,9 +54,12 @@ export class LostObjects {
 
   /** The failures that affect this row, highest offsets first. */
   of(row: TierRow): readonly Readonly<FailedRead>[] {
-    for (const failure of this.#failures)
-      if (failure.end <= row.start || (failure.manifest ?? row.manifest) !== row.manifest)
+    for (const failure of this.#failures) {
+      // Later manifests keep a page unless it is lost. If they still list that one, the next read records it again.
+      const isKept = failure.page !== undefined && !isLoss(failure.error.code);
+      if (failure.end <= row.start || (!isKept && (failure.manifest ?? row.manifest) !== row.manifest))
         this.#failures.delete(failure);
+    }
     return [...this.#failures].sort((a, b) => b.end - a.end);
   }
 

@@ -68,7 +68,7 @@ function unreadableRecords({ replica, row, remote, jobs }: LedPartition): TierPr
   const lostEnd = Math.min((lost ?? found).end, replica.log.start, jobs.lostEnd ?? Infinity);
   if (found !== lost) return { code: "object-unreadable", detail, lostEnd };
   if (found.manifest === undefined) return { code: "object-lost", detail, lostEnd };
-  // A lost manifest is a reason to delete records only once its rebuild has found some to be lost.
+  // A lost manifest or page is a reason to delete records only once its rebuild has found some to be lost.
   return {
     code: jobs.lostEnd === undefined ? "upload-failing" : "object-lost",
     detail: `${detail}; ${jobs.uploadProblem ?? "the leader is rebuilding the list of segments"}`,

@@ -24,7 +24,7 @@ export async function planRewrite(parts: PlanParts, { replica, remote, row }: Bl
     throw new UploadStopped(`${loss.detail}, and later manifests exist: run "kontiki tier restore --dry-run"`);
   const lostFrom = loss === null || loss.kind === "state" ? row.end : Math.max(localStart, loss.base);
   const manifest = await unlessLost(remote.manifest(row)); // the cache may still have it
-  const intact = manifest && (await unlessLost(listUpTo(remote, manifest, lostFrom)));
+  const intact = manifest && (await unlessLost(listUpTo(remote, manifest, row.start, lostFrom)));
   // A rebuild also reads garbage, whose loss must not be recorded in `remote`.
   const list = intact ? { ...intact, copyFrom: Infinity } : await rebuildList(remote.asOf(row), log, row, lostFrom);
   // Replicas roll at different offsets, so a segment can continue in the local log.
@@ -68,9 +68,10 @@ function cutAt({ pages, segments, endPosition }: SegmentList, end: number): Segm
   };
 }
 
-/** The pages below `end`, followed by the segments around it. */
-async function listUpTo(remote: RemoteLog, manifest: Manifest, end: number): Promise<SegmentList> {
+/** The pages below `end`, followed by the segments around it. Throws if a page beyond `start` is lost. */
+async function listUpTo(remote: RemoteLog, manifest: Manifest, start: number, end: number): Promise<SegmentList> {
   const pages = manifest.pages.filter(({ next }) => next <= end);
+  for (const { id, next } of pages) if (next > start) await remote.read(id, "page");
   const cut = manifest.pages[pages.length];
   if (cut === undefined) return manifest;
   const segments = await remote.read(cut.id, "page");

@@ -81,12 +81,17 @@ export class RemoteLog {
   }
 
   /** Iterates in offset order. @param isWanted must accept a page if it accepts any of its segments */
-  async *segments(list: SegmentList | null, isWanted: (span: Span) => boolean): AsyncGenerator<SegmentEntry> {
-    for (const page of list?.pages ?? [])
-      if (isWanted(page))
-        for (const segment of await this.lost.watch({ end: page.next }, () => this.read(page.id, "page")))
-          if (isWanted(segment)) yield segment;
-    for (const segment of list?.segments ?? []) if (isWanted(segment)) yield segment;
+  async *segments(
+    list: (SegmentList & Pick<Manifest, "row">) | null,
+    isWanted: (span: Span) => boolean,
+  ): AsyncGenerator<SegmentEntry> {
+    if (list === null) return;
+    for (const { id, next } of list.pages.filter(isWanted)) {
+      const needed = { end: next, manifest: list.row.manifest, page: id };
+      for (const segment of await this.lost.watch(needed, () => this.read(id, "page")))
+        if (isWanted(segment)) yield segment;
+    }
+    for (const segment of list.segments) if (isWanted(segment)) yield segment;
   }
 
   /** An index has blocks beyond its segment if those records were uploaded again. */

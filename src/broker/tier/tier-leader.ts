@@ -68,11 +68,12 @@ export class TierLeader {
   readonly isLeading = (): boolean => this.partition.isIdle && this.partition.replica.role === this.role;
 
   get nextStep(): UploadStep {
-    const { row, objects, replica } = this.partition;
+    const { row, objects, replica, remote } = this.partition;
     const state = this.#state;
     return decideUpload({
       row,
       objects,
+      hasLostPage: remote.lost.of(row).some((one) => one.page !== undefined && one.state === "lost"),
       leaderEpoch: replica.epoch,
       logStart: replica.log.start,
       isDescribed:

@@ -213,7 +213,9 @@ export class TieredPartition implements LedPartition {
   }
 
   get #mustVerify(): boolean {
-    const isManifestUnreadable = this.remote.lost.of(this.row).some(({ manifest }) => manifest !== undefined);
+    const isManifestUnreadable = this.remote.lost
+      .of(this.row)
+      .some(({ manifest, page }) => manifest !== undefined && page === undefined);
     return (
       this.#objects.name !== "intact" || this.#verifiedEnd < this.row.end || isManifestUnreadable || this.#mustAudit
     );

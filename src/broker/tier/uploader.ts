@@ -104,7 +104,7 @@ export class Uploader {
     const state =
       plan.state === "new" ? writer.document("state", (this.#state ??= await this.#stateAt(end))) : plan.state.id;
     await writer.verify();
-    const first = await remote.segments(list, ({ next }) => next > start).next();
+    const first = await remote.segments({ ...list, row: old }, ({ next }) => next > start).next();
     const id = writer.idOf("manifest");
     const row: TierRow = {
       start,

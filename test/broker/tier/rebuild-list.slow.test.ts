@@ -304,7 +304,8 @@ async function formerlyCompacted() {
 test.each([false, true])("a rebuild accepts the gaps of compaction (abandoned upload: %s)", async (isAbandoned) => {
   const { stage, offsets } = await formerlyCompacted();
   stage.bucket.inject({ outage: "fail", when: ({ op }) => op === "remove" });
-  if (isAbandoned) storeSegment(stage, (stage.keys(".index")[0] ?? "").replace(/\w{16}\.index$/, "0".repeat(16)), [[1, 2, 3, 5]]);
+  if (isAbandoned)
+    storeSegment(stage, (stage.keys(".index")[0] ?? "").replace(/\w{16}\.index$/, "0".repeat(16)), [[1, 2, 3, 5]]);
   await rebuild(stage);
   expect(await stage.read()).toEqual(offsets);
 });
@@ -315,3 +316,14 @@ test("a rebuild does not mistake a lost segment for a gap of compaction", async 
   await expectStoppedRebuild(stage, [index, index.replace(".index", ".0.log")]);
   expect(problemOf(stage)?.detail).toContain("restore the lost objects, including the manifest");
 });
+
+test("a lost page below the local log is rebuilt once a read has missed it", async () => {
+  const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [2]);
+  await stage.write(140);
+  await stage.offloaded();
+  await restartLeader(stage, stage.keys(".page"));
+  await stage.fetch({ t: 0 });
+  await stage.sim.sleep(30_000);
+  expect(problemOf(stage)).toBeNull();
+  expect(await stage.read()).toEqual(range(0, 140));
+}, 60_000);
