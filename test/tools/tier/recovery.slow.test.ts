@@ -68,6 +68,20 @@ test("a repair rejects writes until it is committed, and the cleaner keeps the a
   expect(await stage.read()).toEqual(range(0, 13));
 });
 
+test("a repair is repeated if the leader commits another manifest first", async () => {
+  const stage = await cloneBefore(5, 8);
+  const { coordination } = stage.services();
+  const admin = coordination.admin.bind(coordination);
+  let adoptions = 0;
+  vi.spyOn(coordination, "admin").mockImplementation((command, ms) =>
+    command.kind === "adopt-manifest" && adoptions++ === 0
+      ? admin({ ...command, update: { ...command.update, replaces: command.update.replaces - 1 } }, ms)
+      : admin(command, ms),
+  );
+  expect(await restore(stage)).toMatchObject({ exitCode: 0, data: { topics: [{ action: "repair" }] } });
+  expect([adoptions, await stage.read()]).toEqual([2, range(0, 12)]);
+});
+
 /**
  * A stopped cluster whose metadata row predates the re-upload of lost objects, while its disk and bucket are from after
  * it.

@@ -90,11 +90,12 @@ async function claimSources(
 }
 
 async function runOnPartition(
-  { tier, replicas, coordination: { image } }: BrokerServices,
+  { tier, replicas, coordination }: BrokerServices,
   { operation, prefix, topic, partition, after }: RestoreTierRequest,
   manifest: string | undefined,
 ): Promise<Reported> {
   if (partition < 0) return INVALID;
+  const { image } = coordination;
   const topicId = topicIdAt(image.tiers, prefix) ?? NO_UUID;
   const leader = replicas.replica(topicId, partition) ?? null;
   const role = leader?.role;
@@ -111,5 +112,8 @@ async function runOnPartition(
     return leader.role === role ? { error: "POLICY_VIOLATION", message } : NOT_LEADER;
   }
   if (operation !== "repair" || leader?.topic !== topic || manifest === undefined) return INVALID;
-  return (await repairPartition(tier, remote, leader, manifest)) ? DONE : CHANGED;
+  const { epoch } = leader;
+  if (await repairPartition(tier, remote, leader, manifest)) return DONE;
+  // An adoption that loses to the leader's own upload ends the epoch too. The client then asks again.
+  return coordination.image.topicById(topicId)?.partition(partition)?.leaderEpoch === epoch ? CHANGED : NOT_LEADER;
 }
