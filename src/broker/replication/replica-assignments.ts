@@ -25,6 +25,7 @@ import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import { keyOf, type Replica } from "./replica.js";
+import { answerLeaderless, reportLeaderless } from "./report-leaderless.js";
 
 /** Called for each leader epoch. @param leadership null if this broker is no longer the partition's leader */
 export type LeadershipListener = (partition: number, leadership: { readonly epoch: Epoch } | null) => void;
@@ -50,6 +51,11 @@ export class ReplicaAssignments {
     readonly fetchers: FetcherManager,
     readonly proposals: IsrProposals,
   ) {
+    parts.coordination.onLeaderlessQuestion = (question) => {
+      const replica = replicas.get(keyOf(question.topicId, question.partition));
+      if (!this.#stopped && replica !== undefined)
+        world.own(answerLeaderless(parts, replica, question), "answering a log comparison");
+    };
     this.disks = new ReplicaDisks(world, parts, replicas, fetchers, {
       consider: (partition) => void (this.#stopped || this.#consider(partition)),
       release: (replica) => this.#release(replica),
@@ -315,15 +321,7 @@ export class ReplicaAssignments {
     if (isr.length + elr.length === 0)
       coordination.reportEnds([{ topicId, partition, lastEpoch: log.lastEpoch, end: log.durableEnd }]);
     // Regardless of unchecked replicas: metadata that an older controller has relayed may lack their marks.
-    else if (leader === null && replicas.length > 1) {
-      const { lastEpoch, end } = log;
-      // A torn write blocks no leader, because it is truncated if no replica can complete it.
-      const lastCorrupt = log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity));
-      const previous = lastEpoch > 0 ? log.endOfEpoch((lastEpoch - 1) as Epoch) : undefined;
-      const hasDiscarded = this.parts.directories.slotOf(log).online?.crash.hasDiscarded(log);
-      const facts = { lastEpoch, end, lastCorrupt, previous, hasDiscarded };
-      coordination.reportLeaderless({ topicId, partition, leaderEpoch, ...facts });
-    }
+    else if (leader === null && replicas.length > 1) reportLeaderless(this.parts, replica);
   }
 
   /**

@@ -53,7 +53,9 @@ export class ActiveController {
       },
     });
     this.lifecycle = lifecycle;
-    const comparisons = (this.#comparisons = new LogComparisons(lifecycle));
+    const comparisons = (this.#comparisons = new LogComparisons(lifecycle, (id, questions) =>
+      this.sessions.send(id, { kind: "compare", questions }),
+    ));
     this.stops = new ShutdownQueue(world, context, {
       ...parts.facts,
       image: () => log.newest ?? log.image,

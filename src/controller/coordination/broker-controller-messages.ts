@@ -13,6 +13,7 @@ import type {
   IsrChange,
   IsrOutcome,
   LeaderlessEnd,
+  LeaderlessQuestion,
   LeaderMove,
   LogEnd,
 } from "./broker-facing-interface.js";
@@ -158,6 +159,12 @@ export interface DrainRequest {
   readonly token: number;
   readonly moves: readonly LeaderMove[];
   readonly withinMs: number;
+}
+
+/** Sent only to a broker that has reported the ends of these partitions. */
+export interface ComparisonRequest {
+  readonly kind: "compare";
+  readonly questions: readonly LeaderlessQuestion[];
 }
 
 export type FeedRequest = { readonly kind: "follow"; readonly from: bigint; readonly clusterId: string } & Parts;

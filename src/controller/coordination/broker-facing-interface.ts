@@ -99,10 +99,12 @@ export interface Coordination {
   reportEnds(partitions: readonly LogEnd[]): void;
 
   /**
-   * Reports the log end offset of an eligible replica whose partition has no leader, in case the controller must
+   * Reports the log end offset of a replica whose partition has no leader, in case the controller must
    * compare logs. The report lasts until the partition's state changes.
    */
   reportLeaderless(end: LeaderlessEnd): void;
+  /** Set by a broker that has logs. The controller repeats a question until a report answers it. */
+  onLeaderlessQuestion?: (question: LeaderlessQuestion) => void;
 
   /** Set by a broker that has logs. */
   drainer?: Drainer;
@@ -165,10 +167,19 @@ export interface LeaderlessEnd extends LogEnd {
   readonly leaderEpoch: Epoch;
   /** The log's last corrupt offset range. Absent if none is known. */
   readonly lastCorrupt?: { readonly base: number; readonly next: number } | undefined;
-  /** The leader epoch before the last, and its end offset. */
-  readonly previous?: { readonly epoch: number; readonly end: number } | undefined;
+  /** The log's highest leader epoch that is at most `upTo`, and its end offset. */
+  readonly earlier?: { readonly upTo: number; readonly epoch: number; readonly end: number } | undefined;
+  /** The durable log start offset. Absent for a tiered partition, whose start is in the metadata. */
+  readonly start?: number | undefined;
   /** Whether this process's recovery discarded data of the log. */
   readonly hasDiscarded?: boolean | undefined;
+}
+
+/** Asks a replica to raise its log start offset to `start`, and to report again with the end offset of `epoch`. */
+export interface LeaderlessQuestion extends TopicIdPartition {
+  readonly leaderEpoch: Epoch;
+  readonly epoch: number;
+  readonly start: number;
 }
 
 export interface CrashReport {

@@ -26,6 +26,7 @@ import type {
   IsrChange,
   IsrOutcome,
   LeaderlessEnd,
+  LeaderlessQuestion,
   LogEnd,
   SessionState,
   TopicIdPartition,
@@ -77,6 +78,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
   #closed = false;
   keepsConditions = true;
   drainer?: Drainer;
+  onLeaderlessQuestion?: (question: LeaderlessQuestion) => void;
 
   /** @param quorum administers the Raft quorum, or null in ZooKeeper mode */
   constructor(
@@ -319,6 +321,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
         this.#call = call;
         call.onDrainRequest = (request) =>
           this.world.own(answerDrain(request, call, this, this.#caller), "draining leaders");
+        call.onComparisonRequest = ({ questions }) => questions.forEach((one) => this.onLeaderlessQuestion?.(one));
         this.#isRegistered = false;
         before?.close();
         this.world.own(this.#register(call), "registering with the controller");

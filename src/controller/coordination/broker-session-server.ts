@@ -27,6 +27,7 @@ import type { VoterCommand } from "./quorum-administration.js";
 import {
   checkedRequest,
   type BrokerRequest,
+  type ComparisonRequest,
   type ControllerAddress,
   type ControllerResponse,
   type RequestOf,
@@ -110,6 +111,11 @@ export class BrokerSessionServer {
 
   has(id: NodeId): boolean {
     return this.#sessions.has(id);
+  }
+
+  /** Drops the request if the broker has no session. */
+  send(id: NodeId, request: ComparisonRequest): void {
+    this.#sessions.get(id)?.stream.send(encodeCall(0, request));
   }
 
   /** Whether broker `from` reports that it fails to connect to broker `to`. */

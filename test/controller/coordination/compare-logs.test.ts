@@ -11,6 +11,7 @@ import {
 } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { compareLogs } from "../../../src/controller/coordination/decide/compare-logs.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
+import type { ReportedEnd } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { topicRules } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
@@ -21,8 +22,15 @@ import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata
 import { ids, Model } from "./model.js";
 
 type Ends = {
-  readonly [broker: number]: readonly [lastEpoch: number, end: number, lastCorrupt?: { base: number; next: number }];
+  readonly [broker: number]: readonly [
+    lastEpoch: number,
+    end: number,
+    lastCorrupt?: ReportedEnd["lastCorrupt"],
+    more?: Pick<ReportedEnd, "earlier" | "start">,
+  ];
 };
+
+const SHORTER_FIRST: Ends = { 1: [1, 5], 2: [1, 8] };
 
 /** A topic on brokers 1, 2 and 3, led by broker 1. */
 class Cluster extends Model {
@@ -81,16 +89,24 @@ class Cluster extends Model {
   compare(ends: Ends, waitedMs = 0, reportedIn = this.image) {
     const { p } = this;
     const reports = new Map(
-      Object.entries(ends).map(([key, [lastEpoch, end, lastCorrupt]]) => {
+      Object.entries(ends).map(([key, [lastEpoch, end, lastCorrupt, more]]) => {
         const id = nodeId(Number(key));
         return [
           id,
-          { brokerEpoch: reportedIn.broker(id)?.epoch ?? -1n, leaderEpoch: p.leaderEpoch, lastEpoch, end, lastCorrupt },
+          {
+            brokerEpoch: reportedIn.broker(id)?.epoch ?? -1n,
+            leaderEpoch: p.leaderEpoch,
+            lastEpoch,
+            end,
+            lastCorrupt,
+            ...more,
+          },
         ];
       }),
     );
     const minIsr = topicRules(this.image, "t", this.context).minIsr(p);
     const verdict = compareLogs(this.image, p, { reports, waitedMs, minIsr });
+    if (verdict.is === "waiting" && verdict.questions !== undefined) return verdict.questions;
     if (verdict.is !== "elected") return verdict.is;
     this.commit([{ kind: "partitions-changed", topicId: p.topicId, rows: [verdict.row] }]);
     return `${this.p.leader}${verdict.isTimedOut ? " after the timeout" : ""}`;
@@ -122,19 +138,20 @@ describe("a log comparison", () => {
     ["the higher epoch of two equally long logs", { 2: [1, 9], 3: [2, 9] }, "3"],
     ["the last in-sync replica if the logs are equal", { 2: [1, 9], 3: [1, 9] }, "3"],
     ["the longer log, even if all its records have expired", { 2: [-1, 9], 3: [1, 8] }, "2"],
-    ["no ineligible replica", { 1: [5, 99], 2: [1, 9], 3: [1, 8] }, "2"],
+    ["no ineligible replica whose log is in an older epoch", { 1: [0, 99], 2: [1, 9], 3: [1, 8] }, "2"],
+    ["an ineligible replica whose log contains both", { 1: [1, 10], 2: [1, 9], 3: [1, 8] }, "1"],
   ])("elects %s", (_, ends, leader) => {
     const cluster = afterOutage();
     cluster.crash(3);
-    expect([cluster.p.leader, cluster.compare(ends)]).toEqual([null, leader]);
-    expect([cluster.p.elr.length, cluster.image.uncleanElections]).toEqual([1, 0]);
+    expect([cluster.p.leader, cluster.compare({ 1: [1, 5], ...ends })]).toEqual([null, leader]);
+    expect([cluster.p.elr, cluster.image.uncleanElections]).toEqual([[2, 3].filter((id) => `${id}` !== leader), 0]);
   });
 
   test("marks only the replicas with the longest log as checked after their crash", () => {
     const [equal, shorter] = [afterOutage(), afterOutage()];
     for (const cluster of [equal, shorter]) cluster.crash(3);
-    equal.compare({ 2: [1, 9], 3: [1, 9] });
-    shorter.compare({ 2: [1, 8], 3: [1, 9] });
+    equal.compare({ 1: [1, 5], 2: [1, 9], 3: [1, 9] });
+    shorter.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] });
     expect([equal.p.unchecked, shorter.p.unchecked?.replicas]).toEqual([undefined, [2]]);
   });
 
@@ -143,6 +160,13 @@ describe("a log comparison", () => {
     for (const id of [1, 2, 3]) cluster.fence(id);
     for (const id of [1, 2]) cluster.crash(id);
     expect(cluster.compare({ 1: [1, 8], 2: [1, 9] })).toBe("2");
+  });
+
+  test("waits 10 s for the report of a third replica that is running, even if one of two has discarded data", () => {
+    const cluster = afterOutage("all");
+    cluster.crash(3);
+    const outcomes = [9_999, 10_000].map((waitedMs) => cluster.compare({ 2: [1, 8], 3: [1, 9] }, waitedMs));
+    expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
   });
 
   test("counts neither an ineligible replica nor a report from before a restart", () => {
@@ -213,7 +237,7 @@ describe("a replica that was eligible until it reported a loss", () => {
 
   test("becomes leader if its log is longer, and the other replica stays in the ELR", () => {
     const cluster = afterLoss();
-    cluster.compare({ 2: [1, 8], 3: [1, 9] });
+    cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] });
     expect(cluster.p).toMatchObject({ isr: [3], elr: [2], recovering: false, unchecked: { replicas: [2] } });
   });
 
@@ -249,14 +273,16 @@ describe("a replica that was eligible until it reported a loss", () => {
     cluster.lose(3);
     cluster.crash(1);
     expect(cluster.compare({ 1: [1, 8], 3: [1, 9] })).toBe("waiting");
+    cluster.fence(3);
     cluster.crash(2);
     expect(cluster.compare({ 1: [1, 8], 2: [1, 9] })).toBe("2");
   });
 
   test("is compared with a leader that crashes later", () => {
     const cluster = whileRunning();
+    cluster.up(1);
     cluster.crash(2);
-    expect([cluster.p.leader, cluster.compare({ 2: [1, 8], 3: [1, 9] })]).toEqual([null, "3"]);
+    expect([cluster.p.leader, cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] })]).toEqual([null, "3"]);
   });
 
   test.each<[string, (cluster: Cluster) => void]>([
@@ -276,10 +302,10 @@ describe("a replica that was eligible until it reported a loss", () => {
   });
 
   test.each<[string, (cluster: Cluster) => void]>([
-    ["it runs 0.5.0", (cluster) => (cluster.register(3, { reads: 7 }), cluster.compare({}))],
+    ["it runs 0.5.0", (cluster) => (cluster.register(3, { reads: 7 }), cluster.compare(SHORTER_FIRST))],
     [
       "it is unregistered",
-      (cluster) => (cluster.admin({ kind: "unregister-broker", broker: nodeId(3) }), cluster.compare({})),
+      (cluster) => (cluster.admin({ kind: "unregister-broker", broker: nodeId(3) }), cluster.compare(SHORTER_FIRST)),
     ],
     ["unclean elections are enabled", (cluster) => cluster.set("unclean.leader.election.enable", "true")],
   ])("is not awaited if %s", (_, change) => {
@@ -289,34 +315,66 @@ describe("a replica that was eligible until it reported a loss", () => {
   });
 });
 
-describe("no comparison is needed", () => {
-  test("without another eligible replica", () => {
+describe("the only eligible replica is compared with all others after a crash", () => {
+  /** Broker 3 is the last in the ISR, and all three run again. */
+  function afterCrashes(): Cluster {
     const cluster = new Cluster(1);
     for (const id of [1, 2, 3]) cluster.crash(id);
-    expect([cluster.p.leader, cluster.p.unchecked]).toEqual([3, undefined]);
+    expect(cluster.p).toMatchObject({ leader: null, isr: [3], elr: [], unchecked: { replicas: [3] } });
+    return cluster;
+  }
+  const earlier = (upTo: number, epoch: number, end: number) => ({ earlier: { upTo, epoch, end } });
+
+  test.each<[string, Ends[number], unknown]>([
+    ["an equal log", [1, 8], "3"],
+    ["a longer log", [1, 9], "1"],
+    ["a longer log in an older epoch", [0, 9], "3"],
+    ["one more epoch", [2, 9, undefined, earlier(1, 1, 8)], "1"],
+    ["one more epoch that begins too early", [2, 9, undefined, earlier(1, 1, 7)], "3"],
+    ["two more epochs", [3, 12, undefined, earlier(2, 2, 10)], [{ id: 1, epoch: 1, start: 0 }]],
+    ["two more epochs, once it has answered", [3, 12, undefined, earlier(1, 1, 8)], "1"],
+    ["two more epochs after an older one", [3, 12, undefined, earlier(1, 0, 8)], "3"],
+    ["an answer about another epoch", [3, 12, undefined, earlier(0, 0, 8)], [{ id: 1, epoch: 1, start: 0 }]],
+    ["a lower log start", [1, 9, undefined, { start: 1 }], [{ id: 1, epoch: 1, start: 2 }]],
+    ["the same log start", [1, 9, undefined, { start: 2 }], "1"],
+    ["a lower log start in a diverged log", [2, 9, undefined, { start: 1, ...earlier(1, 1, 7) }], "3"],
+  ])("of which one has %s", (_, end, outcome) => {
+    expect(afterCrashes().compare({ 1: end, 2: [1, 5], 3: [1, 8, undefined, { start: 2 }] })).toEqual(outcome);
   });
 
+  test("and waits 10 s for their reports, and 10 s more for an answer", () => {
+    const ends: Ends = { 1: [1, 9, undefined, { start: 1 }], 3: [1, 8, undefined, { start: 2 }] };
+    const outcomes = [9_999, 10_000, 19_999, 20_000].map((waitedMs) => afterCrashes().compare(ends, waitedMs));
+    const questions = [{ id: 1, epoch: 1, start: 2 }];
+    expect(outcomes).toEqual(["waiting", questions, questions, "1 after the timeout"]);
+  });
+
+  test.each<[string, (cluster: Cluster) => void]>([
+    ["has lost its disk", (cluster) => (cluster.register(3, { disk: 1 }), cluster.unfence(3))],
+    ["runs 0.5.0, which reports nothing", (cluster) => cluster.register(3, { reads: 7 })],
+    ["is unregistered", (cluster) => cluster.admin({ kind: "unregister-broker", broker: nodeId(3) })],
+  ])("also if the other eligible one %s", (_, change) => {
+    const cluster = afterOutage();
+    change(cluster);
+    const ends: Ends = {
+      1: [1, 9],
+      2: [1, 8],
+      ...(cluster.image.broker(nodeId(3))?.fenced === false && { 3: [-1, 0] }),
+    };
+    expect([cluster.p.leader, cluster.compare(ends)]).toEqual([null, "1"]);
+  });
+});
+
+describe("no comparison is needed", () => {
   test("for a replica that was shut down cleanly", () => {
     expect(withLeader().p.leader).toBe(3);
   });
 
-  test("once the other eligible replica has lost its disk", () => {
+  test.each([[[2]], [[1, 3]]])("if the brokers %j run 0.5.0, which reports nothing", (older) => {
     const cluster = afterOutage();
-    cluster.register(3, { disk: 1 });
-    expect(cluster.p.leader).toBe(2);
-  });
-
-  test.each([2, 3])("if broker %i runs 0.5.0, which reports nothing", (id) => {
-    const cluster = afterOutage();
-    cluster.register(id, { reads: 7 });
+    for (const id of older) cluster.register(id, { reads: 7 });
     cluster.unfence(2);
     expect(cluster.p.leader).toBe(2);
-  });
-
-  test("with a broker that was unregistered", () => {
-    const cluster = afterOutage();
-    cluster.admin({ kind: "unregister-broker", broker: nodeId(3) });
-    expect(cluster.compare({})).toBe("2");
   });
 
   test("if an unclean election is requested or enabled, which still prefers the eligible replica", () => {
@@ -443,7 +501,7 @@ describe("a replica that may have discarded data waits for all other replicas", 
   test.each<[string, Ends[number], string]>([
     ["a longer log", [1, 9], "3"],
     ["an equal log", [1, 8], "1"],
-    ["a longer log that may have diverged", [2, 9], "1"],
+    ["a longer log that has diverged", [2, 9, undefined, { earlier: { upTo: 1, epoch: 1, end: 7 } }], "1"],
   ])("and at the timeout is still compared with a running one that has %s", (_, end, leader) => {
     const cluster = afterDiscard();
     cluster.crash(3);

@@ -4,7 +4,13 @@
  */
 import type { RpcEnd, RpcStream } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import type { BrokerRequest, ControllerResponse, DrainRequest, Push } from "../broker-controller-messages.js";
+import type {
+  BrokerRequest,
+  ComparisonRequest,
+  ControllerResponse,
+  DrainRequest,
+  Push,
+} from "../broker-controller-messages.js";
 import { decodeCall, encodeCall, WireError } from "./envelope.js";
 import { PacedStream } from "./paced-stream.js";
 
@@ -17,6 +23,7 @@ export class RequestMultiplexer {
   readonly stream: PacedStream;
   readonly openedMs: number;
   onDrainRequest: (request: DrainRequest) => void = () => undefined;
+  onComparisonRequest: (request: ComparisonRequest) => void = () => undefined;
   readonly #open = new Map<number, (response: ControllerResponse | null) => void>();
   #next = 1;
   #ended = false;
@@ -32,8 +39,9 @@ export class RequestMultiplexer {
     this.openedMs = world.clock.nowMs();
     stream.onMessage((bytes) => {
       try {
-        const { id, message } = decodeCall<ControllerResponse | Push | DrainRequest>(bytes);
+        const { id, message } = decodeCall<ControllerResponse | Push | DrainRequest | ComparisonRequest>(bytes);
         if (message.kind === "drain") this.onDrainRequest(message);
+        else if (message.kind === "compare") this.onComparisonRequest(message);
         else if (id === 0) this.onPush(message as Push);
         else this.#settle(id, message as ControllerResponse); // a response carries its request's id
       } catch (error) {

@@ -4,15 +4,16 @@
  * breaks a tie, because no checksum covers it: a flipped bit could otherwise elect a log that has lost its end.
  * A former eligible replica leads only if it has records after the end of the eligible logs.
  *
- * If every eligible log that has been reported may have discarded data, all other replicas are compared too, even if
- * only one is eligible or the wait has timed out. Such a replica leads only if its log contains theirs: a higher epoch
- * alone can lack committed records.
+ * If all compared eligible replicas have crashed, the others are compared too, even if the wait has timed out. Such a
+ * replica leads only if its log contains theirs: a higher epoch alone can lack committed records. It may have missed a
+ * DeleteRecords request, so it first adopts their log start offset.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { PartitionChange } from "../../metadata/records.js";
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
+import type { LeaderlessQuestion } from "../broker-facing-interface.js";
 import { isAlive } from "./context.js";
 import type { ReportedEnd } from "./elections.js";
 import { changed, elected } from "./partition-change.js";
@@ -25,10 +26,16 @@ export function comparisonWaitMs({ unchecked }: PartitionImage): number {
   return unchecked?.hasDiscarded === true ? COMPARISON_WAIT_MS.discarded : COMPARISON_WAIT_MS.intact;
 }
 
+/** How long an election waits after that for a running replica to answer a question. */
+const ANSWER_WAIT_MS = 10_000;
+
+/** The arguments of a `LeaderlessQuestion`, and the replica that must answer it. */
+export type Question = Pick<LeaderlessQuestion, "epoch" | "start"> & { readonly id: NodeId };
+
 export type Comparison =
   /** No eligible replica can lead, so the wait has not begun. */
   | { readonly is: "no-candidate" }
-  | { readonly is: "waiting" }
+  | { readonly is: "waiting"; readonly questions?: readonly Question[] }
   /** `isTimedOut`: the leader may lack committed records. `missing`: the ineligible replicas that were awaited. */
   | {
       readonly is: "elected";
@@ -88,22 +95,28 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   const [own, former] = [ends.filter(counts), formerEnds.filter(counts)];
   const longest = bestOf(own, former);
   if (longest.length === 0) return elect(eligible, [], true);
-  // A process reports only what its own recovery discarded, whereas the mark survives a restart.
-  const hasDiscarded = (one: ReplicaEnd) => one.hasDiscarded === true || mayHaveDiscarded(p, one.id);
-  if (p.unchecked?.hasDiscarded !== true || !own.every(hasDiscarded))
-    return elect(longest, isCompared ? longest : [], !isCompared);
+  if (!own.every(({ id }) => isUnchecked(p, id))) return elect(longest, isCompared ? longest : [], !isCompared);
 
   // None is known to be complete, and an ineligible replica may have the only intact copy of the last records.
   const compared = [...own, ...former];
   const others = p.replicas.filter((id) => !compared.some((one) => one.id === id) && canReportEnd(image, p, id));
-  const missing = others.filter((id) => endsOf([id]).length === 0 || !canLead(id));
-  if (missing.length > 0 && !isDue) return { is: "waiting" };
+  // A process reports only what its own recovery discarded, whereas the mark survives a restart.
+  const hasDiscarded = (one: ReplicaEnd) => one.hasDiscarded === true || mayHaveDiscarded(p, one.id);
+  // Two logs, of which one looks intact, are rarely both short, so they wait briefly and only for running replicas.
+  const needsAll = own.length === 1 || own.every(hasDiscarded);
+  const waitMs = needsAll ? comparisonWaitMs(p) : COMPARISON_WAIT_MS.intact;
+  const missing = others.filter((id) => (canLead(id) ? endsOf([id]).length === 0 : needsAll));
+  if (missing.length > 0 && facts.waitedMs < waitMs) return { is: "waiting" };
   const best = compared.filter(({ id }) => longest.includes(id));
-  const ahead = endsOf(others).filter((one) => best.every((other) => contains(one, other) && continues(p, one, other)));
-  const winners = longestOf(ahead.filter(({ id }) => canLead(id)));
+  const longer = endsOf(others).filter((one) => canLead(one.id) && best.every((other) => continues(p, one, other)));
+  const ahead = longer.filter((one) => best.every((other) => contains(one, other) === true));
+  const questions = longer.flatMap((one) => questionsFor(one, best, ahead.includes(one)));
+  if (questions.length > 0 && facts.waitedMs < waitMs + ANSWER_WAIT_MS) return { is: "waiting", questions };
+  const winners = longestOf(ahead);
   const chosen = winners.length > 0 ? winners : longest;
-  const decision = elect(chosen, isCompared ? chosen : [], !isCompared || missing.length > 0);
-  return decision.is === "elected" ? { ...decision, missing } : decision;
+  const awaited = [...missing, ...questions.map(({ id }) => id)];
+  const decision = elect(chosen, isCompared ? chosen : [], !isCompared || awaited.length > 0);
+  return decision.is === "elected" ? { ...decision, missing: awaited } : decision;
 }
 
 type ReplicaEnd = ReportedEnd & { readonly id: NodeId };
@@ -123,10 +136,20 @@ function continues(p: PartitionImage, former: ReplicaEnd, eligible: ReplicaEnd):
   return hasDiscarded && (lastCorrupt.base > eligible.end || lastCorrupt.next < end);
 }
 
-/** Logs with the same leader epoch at an offset are equal up to there. */
-function contains({ lastEpoch, previous }: ReportedEnd, other: ReportedEnd): boolean {
+/** Logs with the same leader epoch at an offset are equal up to there. Undefined if the report does not tell. */
+function contains({ lastEpoch, earlier }: ReportedEnd, other: ReportedEnd): boolean | undefined {
   if (other.end === 0 || (lastEpoch >= 0 && lastEpoch === other.lastEpoch)) return true;
-  return previous?.epoch === other.lastEpoch && previous.end >= other.end;
+  if (lastEpoch < 0 || other.lastEpoch < 0) return false;
+  if (earlier === undefined || other.lastEpoch < earlier.epoch || other.lastEpoch > earlier.upTo) return undefined;
+  return earlier.epoch === other.lastEpoch && earlier.end >= other.end;
+}
+
+/** Only a log that contains the best ones may adopt their start, because its producer state there must be theirs. */
+function questionsFor(one: ReplicaEnd, best: readonly ReplicaEnd[], isAhead: boolean): readonly Question[] {
+  const start = Math.max(...best.map((other) => other.start ?? 0));
+  const about = isAhead ? best[0] : best.find((other) => contains(one, other) === undefined);
+  if (about === undefined || (isAhead && (one.start ?? start) >= start)) return [];
+  return [{ id: one.id, epoch: about.lastEpoch, start: isAhead ? start : 0 }];
 }
 
 function longestOf(ends: readonly ReplicaEnd[]): readonly NodeId[] {

@@ -143,7 +143,8 @@ export interface ReportedEnd {
   readonly lastEpoch: number;
   readonly end: number;
   readonly lastCorrupt?: LeaderlessEnd["lastCorrupt"];
-  readonly previous?: LeaderlessEnd["previous"];
+  readonly earlier?: LeaderlessEnd["earlier"];
+  readonly start?: LeaderlessEnd["start"];
   readonly hasDiscarded?: LeaderlessEnd["hasDiscarded"];
 }
 

@@ -68,20 +68,13 @@ export function uncheckedAfter(
   const hasDiscarded = (id: NodeId) =>
     (mayHaveDiscarded(p, id) && replicas.some(stays)) || (crashed?.hasDiscarded === true && isNew(id));
   const intact = replicas.filter((id) => !hasDiscarded(id));
-  const hasAnyDiscarded = intact.length < replicas.length;
-  // An only eligible replica that discarded nothing has no peer, and no other becomes eligible until it leads.
-  const hasPeers = hasAnyDiscarded || eligible.length > 1 || replicas.some(isFormer);
-  return replicas.length > 0 && hasPeers ? uncheckedReplicas(replicas, hasAnyDiscarded, intact) : {};
+  return replicas.length > 0 ? uncheckedReplicas(replicas, intact.length < replicas.length, intact) : {};
 }
 
-/**
- * Whether `id` may lead only after a log comparison. A replica that may have discarded data needs one with any other
- * replica, so that no change of the ISR or ELR ends its wait.
- */
+/** Whether `id` may lead only after a log comparison. Any replica counts, so no ISR or ELR change ends the wait. */
 export function needsComparison(image: ClusterImage, p: PartitionImage, id: NodeId): boolean {
   if (!isUnchecked(p, id) || !canReportEnd(image, p, id)) return false;
-  const peers = mayHaveDiscarded(p, id) ? p.replicas : eligiblePeers(image, p, id);
-  return peers.some((other) => other !== id && canReportEnd(image, p, other));
+  return p.replicas.some((other) => other !== id && canReportEnd(image, p, other));
 }
 
 /** Returns the other eligible replicas that can report their log ends, or else the former ones. */

@@ -9,8 +9,8 @@ import type { Timer } from "../../../platform/world/clock.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import type { LeaderlessEnd, TopicIdPartition } from "../broker-facing-interface.js";
-import { compareLogs, comparisonWaitMs } from "../decide/compare-logs.js";
+import type { LeaderlessEnd, LeaderlessQuestion, TopicIdPartition } from "../broker-facing-interface.js";
+import { compareLogs, COMPARISON_WAIT_MS, comparisonWaitMs, type Question } from "../decide/compare-logs.js";
 import type { ReportedEnd } from "../decide/elections.js";
 import { topicRules, type TopicRules } from "../decide/partition-change.js";
 import { formerlyEligible } from "../decide/unchecked-replicas.js";
@@ -18,6 +18,8 @@ import type { WalkParts } from "./batched-partition-updates.js";
 
 /** How often waits are checked for timeouts, and for metadata changes that end them. */
 const CHECK_MS = 250;
+/** How often a question is repeated. A replica that cannot save its log start offset answers in vain. */
+const ASK_MS = 500;
 
 interface Wait extends TopicIdPartition {
   readonly key: string;
@@ -25,6 +27,7 @@ interface Wait extends TopicIdPartition {
   readonly reports: Map<NodeId, ReportedEnd>;
   /** When a replica became available to lead; null while none is. */
   sinceMs: number | null;
+  askedMs?: number;
 }
 
 interface Election {
@@ -33,6 +36,7 @@ interface Election {
   readonly before: PartitionImage;
   readonly row: PartitionChange;
   readonly isTimedOut: boolean;
+  readonly waitedMs: number;
   readonly missing?: readonly NodeId[];
 }
 
@@ -45,7 +49,10 @@ export class LogComparisons {
   #timer: Timer | null = null;
   #isRunning = false;
 
-  constructor(readonly parts: WalkParts) {}
+  constructor(
+    readonly parts: WalkParts,
+    readonly ask: (id: NodeId, questions: readonly LeaderlessQuestion[]) => void,
+  ) {}
 
   get size(): number {
     return this.#waits.size;
@@ -114,6 +121,7 @@ export class LogComparisons {
     const { world, context, blockPartitions } = this.parts;
     const nowMs = world.clock.nowMs();
     const elections: Election[] = [];
+    const asked: (Question & LeaderlessQuestion)[] = [];
     let last: { readonly topic: string; readonly rules: TopicRules } | null = null;
     let left = blockPartitions;
     for (const wait of this.#due) {
@@ -128,20 +136,29 @@ export class LogComparisons {
       const rules: TopicRules = last?.topic === topic ? last.rules : topicRules(image, topic, context);
       last = { topic, rules };
       const sinceMs = wait.sinceMs ?? nowMs;
-      const decision = compareLogs(image, p, { reports, waitedMs: nowMs - sinceMs, minIsr: rules.minIsr(p) });
+      const waitedMs = Math.floor((nowMs - sinceMs) / 1_000) * 1_000; // whole seconds, for the event
+      const decision = compareLogs(image, p, { reports, waitedMs, minIsr: rules.minIsr(p) });
       wait.sinceMs = decision.is === "no-candidate" ? null : sinceMs;
-      if (decision.is === "elected") elections.push({ ...decision, topicId, topic, before: p });
-      if (decision.is === "waiting") this.#quiet.untilMs = Math.min(this.#quiet.untilMs, sinceMs + comparisonWaitMs(p));
+      if (decision.is === "elected") elections.push({ ...decision, topicId, topic, before: p, waitedMs });
+      if (decision.is !== "waiting") continue;
+      const { questions = [] } = decision;
+      const briefMs = sinceMs + COMPARISON_WAIT_MS.intact;
+      const nextMs = questions.length > 0 ? nowMs + ASK_MS : nowMs < briefMs ? briefMs : sinceMs + comparisonWaitMs(p);
+      this.#quiet.untilMs = Math.min(this.#quiet.untilMs, nextMs);
+      if (questions.length === 0 || nowMs < (wait.askedMs ?? -Infinity) + ASK_MS) continue;
+      wait.askedMs = nowMs;
+      asked.push(...questions.map((one) => ({ ...one, topicId, partition: p.index, leaderEpoch: p.leaderEpoch })));
     }
+    for (const [id, questions] of groupBy(asked, (one) => one.id)) this.ask(id, questions);
     return elections;
   }
 
   #reportTimeouts(elections: readonly Election[]): void {
     const { events, logger } = this.parts.world;
-    for (const { topic, before, row, missing = [] } of elections) {
+    for (const { topic, before, row, missing = [], waitedMs } of elections) {
       const peers = [...before.isr, ...before.elr, ...formerlyEligible(before)];
       const awaited = (missing.length > 0 ? missing : peers).filter((id) => id !== row.leader);
-      const facts = { leader: row.leader ?? -1, awaited, waitedMs: comparisonWaitMs(before) };
+      const facts = { leader: row.leader ?? -1, awaited, waitedMs };
       events.notePartition({ topic, partition: row.index }, { kind: "elected-unchecked", ...facts });
     }
     const [first] = elections;

@@ -100,10 +100,10 @@ export const leaderInIsrOrElr: Invariant = {
       if (broker === null || broker.fenced)
         return report(`broker ${leader} is elected but is ${broker === null ? "not registered" : "fenced"}`);
       // At the end of a reassignment the leader has requested the remaining ISR, which isr-by-compare-and-set checks.
-      // A former eligible replica may win a comparison, and after a discard any replica: see committed-kept.
+      // A former eligible replica may win a comparison, and after a crash any replica: see committed-kept.
       const eligible =
         [...before.isr, ...before.elr, ...formerlyEligible(before)].includes(leader) ||
-        (before.leader === null && before.unchecked?.hasDiscarded === true) ||
+        (before.leader === null && before.unchecked !== undefined) ||
         members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
       if (!change.unclean || isUncleanEnabled(run.plan, image, topic) || controllers.uncleanAsked) return;

@@ -2,6 +2,7 @@
 import { expect } from "vitest";
 import { decodeJournal } from "../../../../src/broker/log/journal/journal-format.js";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
+import { deleteRecords } from "../../../../src/client/admin/topics.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { DATA } from "../../../../src/testing/simulator/cluster/node.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
@@ -29,6 +30,13 @@ async function outage(on: On, records = 3, checkpointed = 0): Promise<void> {
   on.start(1);
   await on.until("there is no leader", () => on.isServing(1) && on.isFenced(2) && on.isFenced(3), 60_000);
   expect([...on.isr(), ...on.elr()].sort()).toEqual([2, 3]);
+}
+
+/** Leaves broker 1 as the only eligible replica, if min.insync.replicas is 1. */
+async function shrinkToFirst(on: On): Promise<void> {
+  on.kill(2, 3);
+  await on.until("one is in sync", () => on.isr().length === 1 && on.isFenced(2) && on.isFenced(3), 60_000);
+  expect([on.isr(), on.elr()]).toEqual([[1], []]);
 }
 
 function damage(on: On, id: number, path: string, change: (bytes: Buffer) => Buffer): void {
@@ -173,6 +181,52 @@ for (const cast of [RAFT, ZOOKEEPER]) {
     await on.until("there is a leader", () => on.leader() !== null);
     expect([on.leader(), await timeouts(on)]).toEqual([3, []]);
   });
+
+  const alone = { ...cast, minIsr: 1 };
+
+  scenario(`${mode}: the only eligible replica is compared with the others`, alone, async (on) => {
+    for (const value of ["m0", "m1", "m2"]) await on.produce(value);
+    await shrinkToFirst(on);
+    on.powerLoss(1);
+    dropLastBatch(on, 1);
+    await startAlone(on, 1);
+    await on.pass(5_000);
+    for (const id of [2, 3]) await startAlone(on, id);
+    await expectCompleteCopies(on, 2);
+  });
+
+  scenario(`${mode}: a replica that has lost two leader epochs does not lead`, alone, async (on) => {
+    await on.produce("m0");
+    for (const id of [1, 2]) {
+      on.kill(id);
+      await on.until("another leads", () => on.replica(3 - id)?.role === "leader", 60_000);
+      on.start(id);
+      await on.until("all are in sync", () => on.isServing(id) && on.isr().length === 3, 60_000);
+      await on.produce(`m${id}`);
+    }
+    await shrinkToFirst(on);
+    on.powerLoss(1);
+    for (let i = 0; i < 2; i++) dropLastBatch(on, 1);
+    for (const id of [2, 3, 1]) await startAlone(on, id);
+    await expectCompleteCopies(on, 2);
+  });
+
+  scenario(
+    `${mode}: an ineligible replica that missed a DeleteRecords applies it before it leads`,
+    alone,
+    async (on) => {
+      for (const value of ["m0", "m1", "m2"]) await on.produce(value);
+      await shrinkToFirst(on);
+      const partitions = [{ topic: "t", partition: 0, offset: 1 }];
+      expect(await run(on, (client) => deleteRecords(client, partitions))).toMatchObject([{ error: "NONE" }]);
+      on.powerLoss(1);
+      dropLastBatch(on, 1);
+      for (const id of [2, 3, 1]) await startAlone(on, id);
+      await expectCompleteCopies(on, 2);
+      expect([1, 2, 3].map((id) => on.replica(id)?.start)).toEqual([1, 1, 1]);
+      on.acknowledged.shift();
+    },
+  );
 
   scenario(`${mode}: the mark survives a restart of the broker, and a change of controller`, cast, async (on) => {
     await outage(on);

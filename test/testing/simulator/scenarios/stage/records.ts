@@ -148,11 +148,11 @@ export function records(client: Client) {
         errorOf(await fetch(node, BigInt(offset)), ({ responses }) => responses[0]?.partitions[0]?.errorCode),
       ),
 
-    /** Consumes from the leader, from the beginning up to the high watermark. */
-    async consume(): Promise<readonly string[]> {
+    /** Consumes from the leader, from the offset `from` up to the high watermark. */
+    async consume(from = 0): Promise<readonly string[]> {
       const all = async () => {
         const values: string[] = [];
-        for (let at = 0n; ;) {
+        for (let at = BigInt(from); ;) {
           const read = await client.insist(() => fetchOnce(at));
           values.push(...read.values);
           at = read.next;

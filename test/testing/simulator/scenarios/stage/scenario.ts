@@ -131,7 +131,8 @@ async function close(
     const led = replica(leader() ?? 0);
     return led !== null && led.highWatermark === led.end;
   });
-  const values = await consume();
+  const first = replica(leader() ?? 0)?.start ?? 0;
+  const values = await consume(first);
   expect(values.filter((value) => acknowledged.includes(value))).toEqual(acknowledged);
-  for (const id of replicas) expect(log(id)).toEqual(values);
+  for (const id of replicas) expect(log(id).slice(first)).toEqual(values);
 }

@@ -1,0 +1,43 @@
+/** A replica's side of a log comparison (controller/coordination/decide/compare-logs.ts). */
+import type { LeaderlessQuestion } from "../../controller/coordination/broker-facing-interface.js";
+import { offset, type Epoch } from "../../platform/base/branded-id-types.js";
+import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
+import type { Replica } from "./replica.js";
+
+type Parts = Pick<ReplicaManagerParts, "coordination" | "directories">;
+
+/** @param upTo the earlier leader epoch whose end offset is reported */
+export function reportLeaderless({ coordination, directories }: Parts, replica: Replica, upTo?: number): void {
+  const { topicId, partition, log } = replica;
+  const { lastEpoch, end } = log;
+  upTo ??= lastEpoch - 1;
+  coordination.reportLeaderless({
+    topicId,
+    partition,
+    leaderEpoch: replica.epoch as Epoch,
+    lastEpoch,
+    end,
+    // A torn write blocks no leader, because it is truncated if no replica can complete it.
+    lastCorrupt: log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity)),
+    earlier: upTo >= 0 ? { upTo, ...log.endOfEpoch(upTo as Epoch) } : undefined,
+    start: replica.tier === null ? log.durableStart : undefined,
+    hasDiscarded: directories.slotOf(log).online?.crash.hasDiscarded(log),
+  });
+}
+
+export async function answerLeaderless(parts: Parts, replica: Replica, question: LeaderlessQuestion): Promise<void> {
+  const { coordination, directories } = parts;
+  const { log } = replica;
+  const isCurrent = () =>
+    replica.role.name === "offline" &&
+    replica.epoch === question.leaderEpoch &&
+    coordination.image.topicById(replica.topicId)?.partition(replica.partition)?.leaderEpoch === replica.epoch &&
+    !replica.busy &&
+    !log.isClosed &&
+    directories.slotOf(log).failure === null;
+  if (isCurrent() && question.start > log.start && question.start <= log.end) {
+    replica.raiseHighWatermark(question.start); // only committed records are deleted
+    await directories.attend(log, log.raiseStart(offset(question.start)));
+  }
+  if (isCurrent()) reportLeaderless(parts, replica, question.epoch);
+}
