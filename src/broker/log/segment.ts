@@ -40,7 +40,7 @@ export class Segment {
   wasReindexed = false;
   /** False while the indexes of a sealed segment are not durable: the recovery point must not pass it. */
   indexed = true;
-  /** Not known to end at `next`: Kafka may have compacted it before a takeover (read/segment-end.ts). */
+  /** A gap that Kafka's compaction has left may follow this segment (recover/segment-gaps.ts). */
   mayEndEarly = false;
   /** This process has seen that no records are missing between this segment and the next. */
   isEndChecked = false;

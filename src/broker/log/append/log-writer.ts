@@ -204,6 +204,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#attempt(write, () => {
       indexes.spill(write.segment);
       if (isBuffered) return this.#writeBehind.hold(write);
+      if (!compacted.isWritten) this.files.markIfGapless(this.state);
       // The compaction mark must be written before batches that were copied from a compacted log.
       compacted.write();
       file.writeAt(write.position, write.parts);

@@ -38,11 +38,10 @@ export const JOURNAL_SPACE = "kontiki-journal-room";
 /** Kontiki-specific: stores the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";
 
-/**
- * Kontiki-specific marker of a compacted log: each segment ends where the next begins, so a gap is a missing file. A
- * log that Kafka compacted before a takeover may never get it.
- */
+/** Kontiki-specific marker of a compacted log: each segment ends where the next begins, so a gap is a missing file. */
 export const GAPLESS = "gapless";
+/** Kontiki-specific: the gaps between segments that Kafka's compaction has left (recover/segment-gaps.ts). */
+export const SEGMENT_GAPS = "segment-gaps";
 
 /** The suffixes of a segment's files. The `.log` file is renamed first. */
 export const SEGMENT_KINDS: readonly string[] = ["log", "index", "timeindex", "txnindex", "txnsum"];

@@ -67,7 +67,7 @@ export class LogSaver {
     });
   }
 
-  /** Frees the memory of unsaved index entries, and notes verified segment ends. @throws DiskFault "full" */
+  /** Frees the memory of unsaved index entries, and marks a compacted log as gapless. @throws DiskFault "full" */
   saveIndexes(): void {
     this.files.markIfGapless(this.state);
     const { active } = this.state;

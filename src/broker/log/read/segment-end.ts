@@ -6,7 +6,7 @@
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { LogError, type OffsetGaps } from "../types.js";
-import { unlessCorrupt, type Search } from "./sync-or-async-search.js";
+import type { Search } from "./sync-or-async-search.js";
 import { VerifiedHeaderWalk } from "./verified-header-walk.js";
 
 export function offsetGapsIn(log: Pick<LogState, "compactedTo" | "settings" | "services">): OffsetGaps {
@@ -33,14 +33,10 @@ export function* checkSegmentEndOnce(log: LogState, segment: Segment): Search<vo
 
 /** @throws LogError "corrupt-batch" if records below `upTo` are missing after the segment's last batch */
 export function* checkSegmentEnd(log: LogState, segment: Segment, upTo: number): Search<void> {
-  const isRequired = mustReachNext(log, segment);
-  if (!isRequired && (!segment.mayEndEarly || segment.isEndChecked)) return;
+  if (!mustReachNext(log, segment)) return;
   const walk = new VerifiedHeaderWalk(log.services.indexes, segment);
   const last = segment.next - 1;
-  const search = reaches(walk, last);
-  if ((yield* isRequired ? search : unlessCorrupt(search)) === true) segment.mayEndEarly = false;
-  else if (!isRequired) segment.isEndChecked = true;
-  else if (walk.passed < upTo)
+  if (!(yield* reaches(walk, last)) && walk.passed < upTo)
     throw new LogError(
       "corrupt-batch",
       `offsets ${walk.passed} to ${last} are missing after ${segment.file.path}`,

@@ -33,8 +33,8 @@ export class RecoveryDirectory {
   snapshots: readonly number[] = [];
   /** Whether there was no segment, or an index of a segment after the last. */
   lacksNewestSegment = false;
-  /** Whether there was an index without a segment between the first and the last segment. */
-  lacksInnerSegment = false;
+  /** The base offsets of the indexes without a segment. */
+  orphans: readonly number[] = [];
   /** The offset of the start marker (delete/start-marker.ts), or null. */
   startMarker: number | null = null;
   #producers: ReadonlySet<number> = new Set();
@@ -85,8 +85,7 @@ export class RecoveryDirectory {
     const first = segments.findLastIndex(({ base }) => base <= start);
     for (const { base } of segments.splice(0, Math.max(0, first))) await this.removeSegment(base);
     for (const { base } of segments) indexed.delete(base);
-    const [oldest, newest] = [segments[0]?.base ?? 0, segments.at(-1)?.base ?? 0];
-    this.lacksInnerSegment = [...indexed].some((base) => base > oldest && base < newest);
+    this.orphans = [...indexed];
     return segments;
   }
 

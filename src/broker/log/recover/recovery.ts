@@ -12,19 +12,19 @@
  */
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
-import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { CompactionCheckpoint } from "../compact/compaction-checkpoint.js";
 import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Cut, type Scanned } from "./log-scan.js";
-import { COMPACTED, GAPLESS, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
+import { COMPACTED, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
 import { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { completeProducers, loadAborted, loadSnapshot, trustedIndex } from "./rebuild-producers-and-transactions.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
 import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { writeMarkerFile } from "../files/small-files.js";
+import { allowKnownGaps } from "./segment-gaps.js";
 import { syncRecovered } from "./sync-recovered.js";
 import { RecoveryDirectory } from "./recovery-directory.js";
 import {
@@ -87,7 +87,7 @@ class Recovery {
     };
     const compactedTo = Math.max(directory.compactedTo, this.options.cleanedTo ?? 0);
     const noted = new LeaderEpochCache(epochs?.entries);
-    await this.#allowEarlyEnds(compactedTo);
+    await allowKnownGaps(this.services, directory, this.#segments, compactedTo);
     const { from, scanned, hasSnapshot } = await this.#scan(planScan(found), { noted, compactedTo });
     this.#end = scanned.end;
 
@@ -159,25 +159,6 @@ class Recovery {
       segment.times = new PagedIndex(TIMES, base, directory.files.get(segmentName(base, "timeindex")) ?? null);
       segment.lastAppendMs = modifiedMs;
       this.#segments.push(segment);
-    }
-  }
-
-  /**
-   * Kafka's compaction may have ended segments early. The log can outlive the node's record of the takeover, but the
-   * takeover has set its compaction mark above all such gaps, and has left no index without a segment.
-   */
-  async #allowEarlyEnds(compactedTo: number): Promise<void> {
-    const { disk, wasTakenOver } = this.services;
-    const directory = this.#directory;
-    if (directory.files.has(GAPLESS) || (!wasTakenOver && compactedTo === 0)) return;
-    if (!wasTakenOver && directory.lacksInnerSegment) {
-      // Recovery removes that index, so the next startup needs the marker.
-      await unlessExhausted(() => writeMarkerFile(disk, directory.path, GAPLESS));
-      return;
-    }
-    for (const [i, segment] of this.#segments.entries()) {
-      const following = this.#segments[i + 1];
-      segment.mayEndEarly = following !== undefined && (wasTakenOver || following.base <= compactedTo);
     }
   }
 

@@ -36,7 +36,7 @@ export interface Finished {
 const AT_TOP =
   /^(meta\.properties|bootstrap\.checkpoint|(recovery-point|log-start|replication|cleaner|compacted)-offset-checkpoint|\.kafka_cleanshutdown|\.lock|\.ballast|boot-id|discarded|kontiki-(directories|journal(-2|-room)?))(\.tmp)?$/;
 const IN_LOG =
-  /^(\d{20}\.(log|index|timeindex|txnindex|txnsum|snapshot|producers)|\d{20}-\d{10}\.checkpoint|leader-epoch-checkpoint|partition\.metadata|quorum-state|remote_log_snapshot|compacted|gapless|suspect|lost)(\.(deleted|cleaned|swap|part|tmp))*$/;
+  /^(\d{20}\.(log|index|timeindex|txnindex|txnsum|snapshot|producers)|\d{20}-\d{10}\.checkpoint|leader-epoch-checkpoint|partition\.metadata|quorum-state|remote_log_snapshot|compacted|gapless|segment-gaps|suspect|lost)(\.(deleted|cleaned|swap|part|tmp))*$/;
 
 /** A `-stray` directory is kept, because Kafka set it aside for manual inspection. */
 const isLog = (name: string) =>

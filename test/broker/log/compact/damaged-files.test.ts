@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { encodeMark } from "../../../../src/broker/log/compact/compaction-checkpoint.js";
 import { CLEANED, decodeCheckpoint } from "../../../../src/broker/log/directory/checkpoint-file.js";
-import { COMPACTED, GAPLESS, segmentName } from "../../../../src/broker/log/files/file-names.js";
+import { COMPACTED, GAPLESS, SEGMENT_GAPS, segmentName } from "../../../../src/broker/log/files/file-names.js";
 import { epoch } from "../../../../src/platform/base/branded-id-types.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
@@ -167,6 +167,48 @@ test.each([
   await (await open(disk)).stop();
   const { compact } = await open(disk);
   expect((await compact())?.ended).toMatchObject({ reason: "damage", at });
+});
+
+const removeSegment = (disk: MemoryDisk, base: number) => {
+  for (const name of disk.names("data/t-0")) if (parseInt(name) === base) disk.remove(`data/t-0/${name}`);
+};
+
+test.each<[string, readonly number[], number]>([
+  ["an older build", [], 1],
+  ["Kafka, next to no gap", [1], 3],
+  ["Kafka, after a gap", [1], 2],
+  ["Kafka, before a gap", [2], 1],
+])("a segment that vanishes after the first startup is detected in a log compacted by %s", async (_, gaps, base) => {
+  const disk = await withMark((name) => gaps.includes(parseInt(name)) || name === GAPLESS);
+  await (await open(disk)).stop();
+  removeSegment(disk, base);
+  await (await open(disk)).stop();
+  expect((await (await open(disk)).compact())?.ended).toMatchObject({ reason: "damage" });
+});
+
+test("a known gap stays valid when compaction merges the segments before it", async () => {
+  const disk = await withMark((name) => [1, 3].includes(parseInt(name)) || name === GAPLESS);
+  await (await open(disk)).stop();
+  const [first, second] = [0, 2].map((base) => `data/t-0/${segmentName(base, "log")}`) as [string, string];
+  const merged = Buffer.concat([disk.file(first), disk.file(second)]);
+  for (const base of [0, 2]) removeSegment(disk, base);
+  disk.put(first, merged);
+  const { log, compact } = await open(disk);
+  expect(recordsOf(readAll(log)).map(({ offset }) => offset)).toEqual([0, 2, 4, 5, 6]);
+  expect((await compact())?.ended).toBeNull();
+});
+
+test("a corrupt list of gaps is written again", async () => {
+  const disk = await withMark((name) => parseInt(name) === 1 || name === GAPLESS);
+  await (await open(disk)).stop();
+  disk.damage(`data/t-0/${SEGMENT_GAPS}`, (bytes) =>
+    Buffer.from(Buffer.from(bytes).toString().replace("gap 2", "gap 3")),
+  );
+  const { log, stop } = await open(disk);
+  expect(recordsOf(readAll(log))).toHaveLength(6);
+  await stop();
+  removeSegment(disk, 3);
+  expect((await (await open(disk)).compact())?.ended).toMatchObject({ reason: "damage", at: 3 });
 });
 
 test("a log opens on a full disk, and its entry above the log end does not survive a power loss", async () => {
