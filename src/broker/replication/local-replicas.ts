@@ -164,6 +164,7 @@ export class LocalReplicas {
         (topic, partition) => this.withoutId.inspect(directory, topic, partition),
       ),
     );
+    await this.withoutId.copies.loadStrays();
     const preloading = preloadTimestamps(this.parts.directories, [...this.#found.values()], () => !this.#closed);
     this.world.own(preloading, "loading the timestamps of segments");
     return lost;

@@ -10,21 +10,23 @@ import { partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { PartitionLog } from "../../log/partition-log.js";
 import type { LogDirectories } from "../log-directories.js";
+import { isCorruptionOf, UnidentifiedCopies } from "./unidentified-copies.js";
 
-/** The file has no checksum. But topic ids are random, so two of them never agree in half of their characters. */
 export function hasCorruptId({ topic, topicId: stored, end }: PartitionLog, image: MetadataImage): boolean {
-  const id = image.topic(topic)?.id ?? stored;
-  return stored !== id && end > 0 && 2 * [...id].filter((character, i) => character === stored[i]).length >= id.length;
+  return end > 0 && isCorruptionOf(image.topic(topic)?.id ?? stored, stored);
 }
 
 export class DirectoriesWithoutTopicId {
+  readonly copies: UnidentifiedCopies;
   /** The log directories that contain such a leftover, by partition directory name. */
   readonly #found = new Map<string, { readonly directory: LogDirectory; readonly hasRecords: boolean }[]>();
 
   constructor(
     readonly directories: Pick<LogDirectories, "each" | "slots">,
     readonly logger: Logger,
-  ) {}
+  ) {
+    this.copies = new UnidentifiedCopies(directories);
+  }
 
   /** Records a partition directory that was found without a readable topic id at startup. */
   async inspect(directory: LogDirectory, topic: string, partition: number): Promise<void> {
@@ -34,6 +36,7 @@ export class DirectoriesWithoutTopicId {
 
   note(directory: LogDirectory, name: string, hasRecords: boolean): void {
     this.#found.set(name, [...(this.#found.get(name) ?? []), { directory, hasRecords }]);
+    if (hasRecords) this.copies.note(directory, name);
   }
 
   /** The path of the partition's directory with records and without a valid topic id, or null. */

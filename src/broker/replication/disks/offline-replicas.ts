@@ -83,3 +83,12 @@ export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirector
 export function mayReplaceLog(p: PartitionImage, self: NodeId): boolean {
   return !wasLastEligible(p, self) && !p.isr.includes(self) && !p.elr.includes(self);
 }
+
+/**
+ * Whether a replica with an unidentified copy (unidentified-copies.ts) must be offline. Without an eligible replica,
+ * the longest reported log leads, and the copy may be longer than all of them. A copy that no new log has replaced yet
+ * stays in place until there is a leader to fetch from.
+ */
+export function mustAwaitCopy(p: PartitionImage, self: NodeId, hasLog: boolean): boolean {
+  return mayReplaceLog(p, self) && !wasGivenUp(p) && (hasLog ? waitsForEnds(p) : p.leader === null);
+}

@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
 import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js";
+import { alterPartitionReassignments } from "../../../../src/client/admin/reassignments.js";
 import { deleteRecords } from "../../../../src/client/admin/topics.js";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
@@ -108,4 +109,101 @@ test.each([() => store(""), changeOneCharacter])("one of several replicas is fet
   await stage.until("it has the records", () => logEnd() === 60);
   await stage.inSync();
   expect(await strays()).toHaveLength(1);
+});
+
+const leader = () => stage.partitions()[0]?.leader;
+const files = (id: number) => stage.cluster.node(id).machine.disk.tree;
+const acceptLoss = () =>
+  stage.withClient(1, (client) =>
+    giveUp(client, [{ topic: "t", partition: 0 }], { firstOffset: null, ask: () => Promise.resolve(true) }),
+  );
+
+async function startAll(order: readonly number[]): Promise<void> {
+  for (const id of order) {
+    stage.cluster.node(id).start();
+    await stage.sim.sleep(3_000);
+  }
+  await stage.until("all nodes are ready", () => order.every((id) => stage.isReady(id)));
+}
+
+async function expectNoLeader(): Promise<void> {
+  await stage.sim.sleep(20_000);
+  expect(leader()).toBeNull();
+}
+
+async function restoreStray(id: number): Promise<void> {
+  const [stray] = await strays(id);
+  storeAt(id, stray?.name ?? "t-0");
+  await stage.restart(id, () => {
+    if (stray === undefined) return;
+    files(id).removeTree("/a/t-0");
+    files(id).rename(`/a/${stray.name}`, "/a/t-0");
+  });
+}
+
+const storeAt = (id: number, name: string) =>
+  writeSmallFile(disk(id), `/a/${name}/partition.metadata`, encodePartitionMetadata(uuid(topicId())));
+
+test.each([1, 2, 3])("no empty log leads while the only copy has no topic id (node %i)", async (id) => {
+  await start(3);
+  await stage.stop();
+  for (const other of [1, 2, 3]) files(other).removeTree(other === id ? FILE : "/a/t-0");
+  await startAll([1, 2, 3]);
+  await expectNoLeader();
+  await restoreStray(id);
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("the loss can be accepted if no replica has a topic id", async () => {
+  await start(3);
+  await stage.stop();
+  for (const id of [1, 2, 3]) files(id).removeTree(FILE);
+  await startAll([3, 1, 2]);
+  await expectNoLeader();
+  await acceptLoss();
+  await stage.inSync();
+});
+
+/** Leaves the partition on the two nodes that are not the active controller. @returns its leader and its follower */
+async function startPair(): Promise<readonly [number, number]> {
+  await start(3);
+  const replicas = [1, 2, 3].filter((id) => id !== stage.replicas(1).parts.coordination.controller);
+  await stage.withClient(1, (client) => alterPartitionReassignments(client, [{ topic: "t", partition: 0, replicas }]));
+  await stage.until("it has moved", () => stage.partitions()[0]?.replicas.length === 2);
+  const follower = replicas.find((id) => id !== leader()) ?? 0;
+  return [leader() ?? 0, follower];
+}
+
+test.each([
+  [() => undefined, "restore"],
+  [(id: number) => stage.restart(id), "restore"],
+  [() => undefined, "give up"],
+])("a stray counts until its replica has caught up (%#)", async (meanwhile, remedy) => {
+  const [first, second] = await startPair();
+  store("", second);
+  await stage.restart(second, () => stage.sim.network.link(`n${second}`, `n${first}`).fault({ refuses: true }));
+  await stage.sim.sleep(1_000);
+  expect(await strays(second)).toHaveLength(1);
+  await meanwhile(second);
+  await stage.restart(first, () => files(first).removeTree("/a/t-0"));
+  stage.sim.network.heal();
+  await expectNoLeader();
+  await (remedy === "restore" ? restoreStray(second) : acceptLoss());
+  await stage.inSync();
+  if (remedy === "restore") await stage.expectAllRecords();
+});
+
+test("a stray keeps no partition offline after its replica has caught up", async () => {
+  const [first, second] = await startPair();
+  store("", second);
+  await stage.restart(second);
+  await stage.until("it was set aside", () => [...stage.replicas(second).held].some(({ log }) => log.end === 60));
+  await stage.inSync();
+  await stage.sim.sleep(1_000);
+  await stage.restart(second, () => stage.sim.network.link(`n${second}`, `n${first}`).fault({ refuses: true }));
+  await stage.restart(first, () => files(first).removeTree("/a/t-0"));
+  stage.sim.network.heal();
+  await stage.inSync();
+  await stage.expectAllRecords();
 });
