@@ -8,6 +8,8 @@ export interface UploadFacts {
   readonly objects: ObjectsState;
   /** Reads have found a page lost. The checks of `objects` cover only the pages of local segments. */
   readonly hasLostPage: boolean;
+  /** The last rewrite has found that records are lost too. */
+  readonly isRebuildStopped: boolean;
   readonly leaderEpoch: number;
   readonly logStart: number;
   /** This leader has committed a manifest with the current start and topic settings. */
@@ -23,9 +25,11 @@ export interface UploadFacts {
 export type UploadStep = "extend" | "rewrite" | "await-roll" | "none";
 
 export function decideUpload(facts: UploadFacts): UploadStep {
-  const { row, objects, hasLostPage, leaderEpoch, logStart, isDescribed, firstDue } = facts;
+  const { row, objects, hasLostPage, isRebuildStopped, leaderEpoch, logStart, isDescribed, firstDue } = facts;
   if (logStart > pendingFrom(row)) return "extend"; // a later manifest may fill the gap
-  if ((objects.name === "lost" || hasLostPage) && hasRecords(row)) return "rewrite";
+  // New segments do not depend on an old page, so they must not fill the disk while an operator decides.
+  const rebuildsPage = hasLostPage && !(isRebuildStopped && firstDue !== undefined);
+  if ((objects.name === "lost" || rebuildsPage) && hasRecords(row)) return "rewrite";
   // A new generation in each leader epoch turns the previous leader's unfinished upload into garbage.
   if (row.leaderEpoch !== leaderEpoch || !isDescribed) return "extend";
   return firstDue === undefined ? "none" : firstDue.indexed ? "extend" : "await-roll";

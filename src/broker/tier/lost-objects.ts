@@ -52,13 +52,17 @@ export class LostObjects {
     }
   }
 
+  /** Called after a rewrite, whose manifest lists no lost page. */
+  forgetLostPages(): void {
+    for (const one of this.#failures) if (one.page !== undefined && isLoss(one.error.code)) this.#failures.delete(one);
+  }
+
   /** The failures that affect this row, highest offsets first. */
   of(row: TierRow): readonly Readonly<FailedRead>[] {
     for (const failure of this.#failures) {
-      // Later manifests keep a page unless it is lost. If they still list that one, the next read records it again.
-      const isKept = failure.page !== undefined && !isLoss(failure.error.code);
-      if (failure.end <= row.start || (!isKept && (failure.manifest ?? row.manifest) !== row.manifest))
-        this.#failures.delete(failure);
+      // Later manifests keep a page, until `forgetLostPages`.
+      const isReplaced = failure.page === undefined && (failure.manifest ?? row.manifest) !== row.manifest;
+      if (failure.end <= row.start || isReplaced) this.#failures.delete(failure);
     }
     return [...this.#failures].sort((a, b) => b.end - a.end);
   }

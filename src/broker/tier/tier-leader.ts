@@ -68,12 +68,13 @@ export class TierLeader {
   readonly isLeading = (): boolean => this.partition.isIdle && this.partition.replica.role === this.role;
 
   get nextStep(): UploadStep {
-    const { row, objects, replica, remote } = this.partition;
+    const { row, objects, replica, remote, jobs } = this.partition;
     const state = this.#state;
     return decideUpload({
       row,
       objects,
       hasLostPage: remote.lost.of(row).some((one) => one.page !== undefined && one.state === "lost"),
+      isRebuildStopped: jobs.lostEnd !== undefined,
       leaderEpoch: replica.epoch,
       logStart: replica.log.start,
       isDescribed:
@@ -102,7 +103,9 @@ export class TierLeader {
     const isCommitted = partition.row.manifest === row.manifest;
     if (this.#state.name !== "searching")
       this.#state = { name: "idle", described: isCommitted ? JSON.stringify([row.start, topic]) : null };
-    if (isCommitted && step === "rewrite") partition.onObjects({ is: "uploaded-again" });
+    if (!isCommitted || step !== "rewrite") return;
+    partition.remote.lost.forgetLostPages();
+    partition.onObjects({ is: "uploaded-again" });
   }
 
   commitStart(start: number, timeoutMs: number): Promise<boolean> {

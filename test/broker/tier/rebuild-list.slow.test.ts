@@ -327,3 +327,20 @@ test("a lost page below the local log is rebuilt once a read has missed it", asy
   expect(problemOf(stage)).toBeNull();
   expect(await stage.read()).toEqual(range(0, 140));
 }, 60_000);
+
+test("uploads continue if a lost page cannot be rebuilt", async () => {
+  const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [2]);
+  for (let page = 0; page < 2; page++) {
+    await stage.write(140);
+    await stage.offloaded();
+  }
+  expect(stage.keys(".page")).toHaveLength(2);
+  await restartLeader(stage, [...stage.keys(".page").slice(1), ...stage.keys(".log").slice(200, 201)]);
+  await stage.fetch({ t: 190 });
+  await stage.sim.sleep(30_000);
+  expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
+  await stage.write(5);
+  await stage.until("they are uploaded", () => stage.row.end >= 284);
+  await stage.sim.sleep(30_000);
+  expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
+}, 60_000);
