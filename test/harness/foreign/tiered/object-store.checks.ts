@@ -45,9 +45,9 @@ test("the server detects corruption of an upload, and an interrupted download re
   expect(proxy.harmed).toBe(2);
 });
 
-test("a missing bucket is unavailable, and a wrong key is denied", async () => {
-  await expect(open({}, "absent").list("")).rejects.toMatchObject({ code: "unavailable" });
-  await expect(open({}, "absent").get("a")).rejects.toMatchObject({ code: "unavailable" });
+test("a missing bucket is named as such, and a wrong key is denied", async () => {
+  await expect(open({}, "absent").list("")).rejects.toMatchObject({ code: "no-bucket" });
+  await expect(open({}, "absent").get("a")).rejects.toMatchObject({ code: "no-bucket" });
   await expect(open({ AWS_SECRET_ACCESS_KEY: "wrong" }).get("a")).rejects.toMatchObject({ code: "denied" });
 });
 
