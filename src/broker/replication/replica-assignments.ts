@@ -312,10 +312,12 @@ export class ReplicaAssignments {
     this.fetchers.follow(replica, leader);
   }
 
-  #goOffline(replica: Replica, { leader, leaderEpoch, replicas, isr, elr }: PartitionImage): void {
+  #goOffline(replica: Replica, p: PartitionImage): void {
+    const { leader, leaderEpoch, replicas, isr, elr } = p;
     this.#endLeadership(replica);
     this.fetchers.unfollow(replica);
     replica.goOffline(leaderEpoch);
+    if (this.disks.withholds(p)) return; // this assignment may have been queued before the replica was withheld
     const { coordination } = this.parts;
     const { topicId, partition, log } = replica;
     if (isr.length + elr.length === 0)

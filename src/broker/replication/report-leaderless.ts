@@ -17,8 +17,10 @@ export function reportLeaderless({ coordination, directories }: Parts, replica: 
     leaderEpoch: replica.epoch as Epoch,
     lastEpoch,
     end,
-    // A torn write blocks no leader, because it is truncated if no replica can complete it.
+    // A torn write is not corruption, because it is truncated if no replica can complete it.
     lastCorrupt: log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity)),
+    tornFrom: log.repair.tornFrom ?? undefined,
+    highWatermark: replica.highWatermark,
     earlier: upTo >= 0 ? { upTo, ...log.endOfEpoch(upTo as Epoch) } : undefined,
     start: replica.tier === null ? log.durableStart : undefined,
     hasDiscarded: directories.slotOf(log).online?.crash.hasDiscarded(log),

@@ -26,7 +26,7 @@ type Ends = {
     lastEpoch: number,
     end: number,
     lastCorrupt?: ReportedEnd["lastCorrupt"],
-    more?: Pick<ReportedEnd, "earlier" | "start">,
+    more?: Pick<ReportedEnd, "earlier" | "start" | "tornFrom" | "highWatermark">,
   ];
 };
 
@@ -86,7 +86,7 @@ class Cluster extends Model {
   }
 
   /** Commits the election, if there is one. */
-  compare(ends: Ends, waitedMs = 0, reportedIn = this.image) {
+  compare(ends: Ends, waitedMs = 0, reportedIn = this.image, pendingMs = 0) {
     const { p } = this;
     const reports = new Map(
       Object.entries(ends).map(([key, [lastEpoch, end, lastCorrupt, more]]) => {
@@ -105,8 +105,8 @@ class Cluster extends Model {
       }),
     );
     const minIsr = topicRules(this.image, "t", this.context).minIsr(p);
-    const verdict = compareLogs(this.image, p, { reports, waitedMs, minIsr });
-    if (verdict.is === "waiting" && verdict.questions !== undefined) return verdict.questions;
+    const verdict = compareLogs(this.image, p, { reports, waitedMs, pendingMs, minIsr });
+    if (verdict.is === "waiting" && verdict.questions?.length) return verdict.questions;
     if (verdict.is !== "elected") return verdict.is;
     this.commit([{ kind: "partitions-changed", topicId: p.topicId, rows: [verdict.row] }]);
     return `${this.p.leader}${verdict.isTimedOut ? " after the timeout" : ""}`;
@@ -165,7 +165,7 @@ describe("a log comparison", () => {
   test("waits 10 s for the report of a third replica that is running, even if one of two has discarded data", () => {
     const cluster = afterOutage("all");
     cluster.crash(3);
-    const outcomes = [9_999, 10_000].map((waitedMs) => cluster.compare({ 2: [1, 8], 3: [1, 9] }, waitedMs));
+    const outcomes = [9_999, 10_000].map((ms) => cluster.compare({ 2: [1, 8], 3: [1, 9] }, 60_000, cluster.image, ms));
     expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
   });
 
@@ -189,8 +189,8 @@ describe("a log comparison", () => {
     ["all", 300_000],
   ] as const)("with the discarded logs %j ends after %i ms", (discarded, waitMs) => {
     const cluster = afterOutage(discarded);
-    expect(cluster.compare({ 2: [1, 9] }, waitMs - 1)).toBe("waiting");
-    expect(cluster.compare({ 2: [1, 9] }, waitMs)).toBe("2 after the timeout");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 9] }, waitMs - 1)).toBe("waiting");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 9] }, waitMs)).toBe("2 after the timeout");
     expect(cluster.p.elr).toEqual([3]);
   });
 
@@ -259,8 +259,8 @@ describe("a replica that was eligible until it reported a loss", () => {
   );
 
   test("is awaited until the timeout, and never leads without a comparison", () => {
-    expect(afterLoss().compare({ 2: [1, 8] }, 9_999)).toBe("waiting");
-    expect(afterLoss().compare({ 2: [1, 8] }, 10_000)).toBe("2 after the timeout");
+    expect(afterLoss().compare(SHORTER_FIRST, 9_999)).toBe("waiting");
+    expect(afterLoss().compare(SHORTER_FIRST, 10_000, undefined, 10_000)).toBe("2 after the timeout");
     expect(afterLoss().compare({ 3: [1, 9] }, 10_000)).toBe("2 after the timeout");
     const cluster = afterLoss();
     cluster.fence(2);
@@ -335,6 +335,8 @@ describe("the only eligible replica is compared with all others after a crash", 
     ["two more epochs, once it has answered", [3, 12, undefined, earlier(1, 1, 8)], "1"],
     ["two more epochs after an older one", [3, 12, undefined, earlier(1, 0, 8)], "3"],
     ["an answer about another epoch", [3, 12, undefined, earlier(0, 0, 8)], [{ id: 1, epoch: 1, start: 0 }]],
+    ["a torn write at the end of the eligible log", [1, 10, undefined, { tornFrom: 8 }], "3"],
+    ["a torn write after further records", [1, 11, undefined, { tornFrom: 9 }], "1"],
     ["a lower log start", [1, 9, undefined, { start: 1 }], [{ id: 1, epoch: 1, start: 2 }]],
     ["the same log start", [1, 9, undefined, { start: 2 }], "1"],
     ["a lower log start in a diverged log", [2, 9, undefined, { start: 1, ...earlier(1, 1, 7) }], "3"],
@@ -342,10 +344,22 @@ describe("the only eligible replica is compared with all others after a crash", 
     expect(afterCrashes().compare({ 1: end, 2: [1, 5], 3: [1, 8, undefined, { start: 2 }] })).toEqual(outcome);
   });
 
-  test("and waits 10 s for their reports, and 10 s more for an answer", () => {
+  test("even if all its records were deleted, which leaves it no epoch", () => {
+    const leaders = [7, 8].map((highWatermark) =>
+      afterCrashes().compare({ 1: [1, 9, undefined, { highWatermark }], 2: [1, 5], 3: [-1, 8] }),
+    );
+    expect(leaders).toEqual(["3", "1"]);
+  });
+
+  test("and waits 10 s for those that are down, and then 10 s for an answer, however late it asks", () => {
     const ends: Ends = { 1: [1, 9, undefined, { start: 1 }], 3: [1, 8, undefined, { start: 2 }] };
-    const outcomes = [9_999, 10_000, 19_999, 20_000].map((waitedMs) => afterCrashes().compare(ends, waitedMs));
+    const after = (waitedMs: number, pendingMs: number) => {
+      const cluster = afterCrashes();
+      cluster.fence(2);
+      return cluster.compare(ends, waitedMs, cluster.image, pendingMs);
+    };
     const questions = [{ id: 1, epoch: 1, start: 2 }];
+    const outcomes = [after(9_999, 0), after(10_000, 0), after(60_000, 9_999), after(60_000, 10_000)];
     expect(outcomes).toEqual(["waiting", questions, questions, "1 after the timeout"]);
   });
 

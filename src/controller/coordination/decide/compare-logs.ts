@@ -26,7 +26,7 @@ export function comparisonWaitMs({ unchecked }: PartitionImage): number {
   return unchecked?.hasDiscarded === true ? COMPARISON_WAIT_MS.discarded : COMPARISON_WAIT_MS.intact;
 }
 
-/** How long an election waits after that for a running replica to answer a question. */
+/** How long an election waits for the report or answer of a running replica that is not eligible. */
 const ANSWER_WAIT_MS = 10_000;
 
 /** The arguments of a `LeaderlessQuestion`, and the replica that must answer it. */
@@ -35,6 +35,7 @@ export type Question = Pick<LeaderlessQuestion, "epoch" | "start"> & { readonly 
 export type Comparison =
   /** No eligible replica can lead, so the wait has not begun. */
   | { readonly is: "no-candidate" }
+  /** `questions` is set, although it may be empty, if only running replicas are awaited. */
   | { readonly is: "waiting"; readonly questions?: readonly Question[] }
   /** `isTimedOut`: the leader may lack committed records. `missing`: the ineligible replicas that were awaited. */
   | {
@@ -47,6 +48,8 @@ export type Comparison =
 export interface ComparisonFacts {
   readonly reports: ReadonlyMap<NodeId, ReportedEnd>;
   readonly waitedMs: number;
+  /** For how long only running replicas have been awaited. */
+  readonly pendingMs: number;
   readonly minIsr: number;
 }
 
@@ -102,19 +105,25 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   const others = p.replicas.filter((id) => !compared.some((one) => one.id === id) && canReportEnd(image, p, id));
   // A process reports only what its own recovery discarded, whereas the mark survives a restart.
   const hasDiscarded = (one: ReplicaEnd) => one.hasDiscarded === true || mayHaveDiscarded(p, one.id);
-  // Two logs, of which one looks intact, are rarely both short, so they wait briefly and only for running replicas.
-  const needsAll = own.length === 1 || own.every(hasDiscarded);
-  const waitMs = needsAll ? comparisonWaitMs(p) : COMPARISON_WAIT_MS.intact;
-  const missing = others.filter((id) => (canLead(id) ? endsOf([id]).length === 0 : needsAll));
-  if (missing.length > 0 && facts.waitedMs < waitMs) return { is: "waiting" };
+  // Two logs, of which one looks intact, are rarely both short, so they wait only for running replicas.
+  const down = own.length === 1 || own.every(hasDiscarded) ? others.filter((id) => !canLead(id)) : [];
+  if (down.length > 0 && !isDue) return { is: "waiting" };
+  const silent = others.filter((id) => canLead(id) && endsOf([id]).length === 0);
   const best = compared.filter(({ id }) => longest.includes(id));
-  const longer = endsOf(others).filter((one) => canLead(one.id) && best.every((other) => continues(p, one, other)));
+  // A leader with a torn write waits for every replica that is down, which only earlier intact records justify.
+  const isWorthLeading = ({ tornFrom }: ReplicaEnd, other: ReplicaEnd) =>
+    (tornFrom ?? Infinity) > other.end || hasDiscarded(other);
+  const longer = endsOf(others).filter(
+    (one) => canLead(one.id) && best.every((other) => continues(p, one, other) && isWorthLeading(one, other)),
+  );
   const ahead = longer.filter((one) => best.every((other) => contains(one, other) === true));
   const questions = longer.flatMap((one) => questionsFor(one, best, ahead.includes(one)));
-  if (questions.length > 0 && facts.waitedMs < waitMs + ANSWER_WAIT_MS) return { is: "waiting", questions };
+  const pending = [...silent, ...questions.map(({ id }) => id)];
+  const answerWaitMs = silent.length > 0 && own.every(hasDiscarded) && !isDue ? Infinity : ANSWER_WAIT_MS;
+  if (pending.length > 0 && facts.pendingMs < answerWaitMs) return { is: "waiting", questions };
   const winners = longestOf(ahead);
   const chosen = winners.length > 0 ? winners : longest;
-  const awaited = [...missing, ...questions.map(({ id }) => id)];
+  const awaited = [...down, ...pending];
   const decision = elect(chosen, isCompared ? chosen : [], !isCompared || awaited.length > 0);
   return decision.is === "elected" ? { ...decision, missing: awaited } : decision;
 }
@@ -137,9 +146,11 @@ function continues(p: PartitionImage, former: ReplicaEnd, eligible: ReplicaEnd):
 }
 
 /** Logs with the same leader epoch at an offset are equal up to there. Undefined if the report does not tell. */
-function contains({ lastEpoch, earlier }: ReportedEnd, other: ReportedEnd): boolean | undefined {
-  if (other.end === 0 || (lastEpoch >= 0 && lastEpoch === other.lastEpoch)) return true;
-  if (lastEpoch < 0 || other.lastEpoch < 0) return false;
+function contains({ lastEpoch, earlier, highWatermark = 0 }: ReportedEnd, other: ReportedEnd): boolean | undefined {
+  // A log whose records have all been deleted may have no epoch. Its end is committed.
+  if (other.end === 0 || other.lastEpoch < 0) return highWatermark >= other.end;
+  if (lastEpoch === other.lastEpoch) return true;
+  if (lastEpoch < 0) return false;
   if (earlier === undefined || other.lastEpoch < earlier.epoch || other.lastEpoch > earlier.upTo) return undefined;
   return earlier.epoch === other.lastEpoch && earlier.end >= other.end;
 }

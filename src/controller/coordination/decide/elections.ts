@@ -144,6 +144,8 @@ export interface ReportedEnd {
   readonly end: number;
   readonly lastCorrupt?: LeaderlessEnd["lastCorrupt"];
   readonly earlier?: LeaderlessEnd["earlier"];
+  readonly tornFrom?: LeaderlessEnd["tornFrom"];
+  readonly highWatermark?: LeaderlessEnd["highWatermark"];
   readonly start?: LeaderlessEnd["start"];
   readonly hasDiscarded?: LeaderlessEnd["hasDiscarded"];
 }

@@ -10,7 +10,7 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { LeaderlessEnd, LeaderlessQuestion, TopicIdPartition } from "../broker-facing-interface.js";
-import { compareLogs, COMPARISON_WAIT_MS, comparisonWaitMs, type Question } from "../decide/compare-logs.js";
+import { compareLogs, comparisonWaitMs, type Question } from "../decide/compare-logs.js";
 import type { ReportedEnd } from "../decide/elections.js";
 import { topicRules, type TopicRules } from "../decide/partition-change.js";
 import { formerlyEligible } from "../decide/unchecked-replicas.js";
@@ -27,6 +27,8 @@ interface Wait extends TopicIdPartition {
   readonly reports: Map<NodeId, ReportedEnd>;
   /** When a replica became available to lead; null while none is. */
   sinceMs: number | null;
+  /** Since when only running replicas are awaited. */
+  pendingSinceMs?: number | undefined;
   askedMs?: number;
 }
 
@@ -137,15 +139,21 @@ export class LogComparisons {
       last = { topic, rules };
       const sinceMs = wait.sinceMs ?? nowMs;
       const waitedMs = Math.floor((nowMs - sinceMs) / 1_000) * 1_000; // whole seconds, for the event
-      const decision = compareLogs(image, p, { reports, waitedMs, minIsr: rules.minIsr(p) });
+      const pendingSinceMs = wait.pendingSinceMs ?? nowMs;
+      const decision = compareLogs(image, p, {
+        reports,
+        waitedMs,
+        pendingMs: nowMs - pendingSinceMs,
+        minIsr: rules.minIsr(p),
+      });
       wait.sinceMs = decision.is === "no-candidate" ? null : sinceMs;
       if (decision.is === "elected") elections.push({ ...decision, topicId, topic, before: p, waitedMs });
+      if (decision.is === "no-candidate") wait.pendingSinceMs = undefined;
       if (decision.is !== "waiting") continue;
-      const { questions = [] } = decision;
-      const briefMs = sinceMs + COMPARISON_WAIT_MS.intact;
-      const nextMs = questions.length > 0 ? nowMs + ASK_MS : nowMs < briefMs ? briefMs : sinceMs + comparisonWaitMs(p);
-      this.#quiet.untilMs = Math.min(this.#quiet.untilMs, nextMs);
-      if (questions.length === 0 || nowMs < (wait.askedMs ?? -Infinity) + ASK_MS) continue;
+      const { questions } = decision;
+      wait.pendingSinceMs = questions && pendingSinceMs;
+      this.#quiet.untilMs = Math.min(this.#quiet.untilMs, questions ? nowMs + ASK_MS : sinceMs + comparisonWaitMs(p));
+      if (!questions?.length || nowMs < (wait.askedMs ?? -Infinity) + ASK_MS) continue;
       wait.askedMs = nowMs;
       asked.push(...questions.map((one) => ({ ...one, topicId, partition: p.index, leaderEpoch: p.leaderEpoch })));
     }
