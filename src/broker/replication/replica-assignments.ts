@@ -321,7 +321,9 @@ export class ReplicaAssignments {
     const { coordination } = this.parts;
     const { topicId, partition, log } = replica;
     if (isr.length + elr.length === 0)
-      coordination.reportEnds([{ topicId, partition, lastEpoch: log.lastEpoch, end: log.durableEnd }]);
+      coordination.reportEnds([
+        { topicId, partition, lastEpoch: log.lastEpoch, end: replica.reportedEnd(log.durableEnd) },
+      ]);
     // Regardless of unchecked replicas: metadata that an older controller has relayed may lack their marks.
     else if (leader === null && replicas.length > 1) reportLeaderless(this.parts, replica);
   }

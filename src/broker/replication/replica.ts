@@ -91,7 +91,7 @@ export class Replica {
   markedFull: NodeId | null = null;
   /** The partition's committed state in tiered storage, or null for an untiered topic. */
   tier: { readonly prefix: string; readonly row: TierRow } | null = null;
-  /** A leader epoch in which this replica was elected for records that it has since truncated. */
+  /** A leader epoch in which this replica was elected, but has truncated records since, or cannot repair them. */
   declinedEpoch = -1;
   /** The offset at which the repair waits for the producer state of another replica, or -1. */
   awaitedProducersAt = -1;
@@ -149,6 +149,16 @@ export class Replica {
   get highWatermark(): Offset {
     // The cast is safe, because a high watermark is always some replica's log end offset.
     return (this.role.name === "leader" ? this.role.view.highWatermark : this.#mark) as Offset;
+  }
+
+  /**
+   * The log end offset to report to an election. A replica that has just declined because it cannot repair a torn write
+   * reports one record less, so that the copy that it has verified wins, but no shorter log.
+   */
+  reportedEnd(end: number): number {
+    return this.declinedEpoch >= 0 && this.declinedEpoch === this.epoch - 1 && this.log.repair.tornFrom !== null
+      ? end - 1
+      : end;
   }
 
   /** The last stable offset: the end of what read_committed consumers receive. */

@@ -9,14 +9,14 @@ type Parts = Pick<ReplicaManagerParts, "coordination" | "directories">;
 /** @param upTo the earlier leader epoch whose end offset is reported */
 export function reportLeaderless({ coordination, directories }: Parts, replica: Replica, upTo?: number): void {
   const { topicId, partition, log } = replica;
-  const { lastEpoch, end } = log;
+  const { lastEpoch } = log;
   upTo ??= lastEpoch - 1;
   coordination.reportLeaderless({
     topicId,
     partition,
     leaderEpoch: replica.epoch as Epoch,
     lastEpoch,
-    end,
+    end: replica.reportedEnd(log.end),
     // A torn write is not corruption, because it is truncated if no replica can complete it.
     lastCorrupt: log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity)),
     tornFrom: log.repair.tornFrom ?? undefined,

@@ -59,7 +59,7 @@ export type RepairStep =
   | { readonly do: "refetch" }
   /** Truncate a torn write. `resigns`: another replica may then have the longer log, so the election is repeated. */
   | { readonly do: "truncate"; readonly to: number; readonly resigns: boolean }
-  /** Truncate a torn write and repeat the election, once another replica has verified its copy from there on. */
+  /** Keep a torn write and repeat the election, once another replica has verified its copy from there on. */
   | { readonly do: "hand-over"; readonly from: number }
   /** The hole that ends at `to` may be committed. Lead with it, as with any other corrupt range. */
   | { readonly do: "keep"; readonly to: number }

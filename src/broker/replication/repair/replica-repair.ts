@@ -185,9 +185,12 @@ export class ReplicaRepair {
       case "truncate":
         return this.#truncateTorn(step.to, step.resigns && partition.replicas.length > 1);
       case "hand-over": {
-        const isCopied = await sources.findCopy(step.from);
+        const isCopied = replica.declinedEpoch !== replica.epoch && (await sources.findCopy(step.from));
         const isCurrent = replica.role === role && !replica.busy && log.repair.tornFrom === step.from;
-        return isCopied && isCurrent ? this.#truncateTorn(step.from, true) : "wait";
+        if (!isCopied || !isCurrent) return "wait";
+        replica.declinedEpoch = replica.epoch;
+        replica.reportLoss();
+        return "wait";
       }
       case "keep":
         log.repair.ruleOutTornBelow(step.to);

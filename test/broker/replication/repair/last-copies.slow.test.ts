@@ -78,17 +78,21 @@ describe("an elected replica that cannot rewrite its segment", () => {
     expect(await values()).toEqual(VALUES);
   });
 
-  test("hands over to a replica that has verified its copy", async () => {
+  test("hands over to a replica that has verified its copy, and keeps its own", async () => {
     const [a, b] = await written();
-    failSplices();
+    const splice = failSplices();
     const search = vi.spyOn(RepairSources.prototype, "findCopy");
     // The other replica reports a loss too, so that the preferred one is elected.
     await afterPowerLoss([a, b], (id, batches) => {
       if (id === b) diskOf(b).replaceFile("/data/t-0/lost", Buffer.alloc(0));
       return id === a ? batches.with(1, torn(batches[1])) : batches;
     });
-    await stage.inSync(2);
+    await stage.until("the other leads", () => replicaOn(b)?.role.name === "leader");
     expect(search).toHaveBeenCalled();
+    expect([replicaOn(a)?.log.end, stage.files(a, /\.damaged$/)]).toEqual([VALUES.length, []]);
+    splice.mockRestore();
+    await stage.sim.sleep(30_000);
+    await stage.inSync(2);
     expect(await values()).toEqual(VALUES);
   });
 });
@@ -124,7 +128,12 @@ test("a hole is not filled by a guess if two replicas have different batches for
     await stage.startNode(leader);
     await stage.inSync(3);
   }
-  await write(ids, "newest");
+  await stage.stopNode(b ?? 0, "clean"); // an eligible replica cannot have diverged
+  await stage.inSync(2);
+  await write(
+    ids.filter((id) => id !== b),
+    "newest",
+  );
   // `b` led the intermediate epoch without offset 5, and wrote a different batch there. The third replica has the
   // correct batch.
   await afterPowerLoss(ids, (id, batches) => {
