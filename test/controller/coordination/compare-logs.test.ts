@@ -335,13 +335,21 @@ describe("the only eligible replica is compared with all others after a crash", 
     ["two more epochs, once it has answered", [3, 12, undefined, earlier(1, 1, 8)], "1"],
     ["two more epochs after an older one", [3, 12, undefined, earlier(1, 0, 8)], "3"],
     ["an answer about another epoch", [3, 12, undefined, earlier(0, 0, 8)], [{ id: 1, epoch: 1, start: 0 }]],
-    ["a torn write at the end of the eligible log", [1, 10, undefined, { tornFrom: 8 }], "3"],
-    ["a torn write after further records", [1, 11, undefined, { tornFrom: 9 }], "1"],
+    ["a torn write at the end of the eligible log", [1, 10, undefined, { tornFrom: 8 }], "1"],
     ["a lower log start", [1, 9, undefined, { start: 1 }], [{ id: 1, epoch: 1, start: 2 }]],
     ["the same log start", [1, 9, undefined, { start: 2 }], "1"],
     ["a lower log start in a diverged log", [2, 9, undefined, { start: 1, ...earlier(1, 1, 7) }], "3"],
   ])("of which one has %s", (_, end, outcome) => {
     expect(afterCrashes().compare({ 1: end, 2: [1, 5], 3: [1, 8, undefined, { start: 2 }] })).toEqual(outcome);
+  });
+
+  test("but while one is down, a torn log leads only for intact records before its hole", () => {
+    const leaders = [8, 9].map((tornFrom) => {
+      const cluster = afterCrashes();
+      cluster.fence(2);
+      return cluster.compare({ 1: [1, 11, undefined, { tornFrom }], 3: [1, 8] }, 10_000);
+    });
+    expect(leaders).toEqual(["3 after the timeout", "1 after the timeout"]);
   });
 
   test("even if all its records were deleted, which leaves it no epoch", () => {

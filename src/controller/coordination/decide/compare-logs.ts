@@ -112,7 +112,7 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   const best = compared.filter(({ id }) => longest.includes(id));
   // A leader with a torn write waits for every replica that is down, which only earlier intact records justify.
   const isWorthLeading = ({ tornFrom }: ReplicaEnd, other: ReplicaEnd) =>
-    (tornFrom ?? Infinity) > other.end || hasDiscarded(other);
+    (tornFrom ?? Infinity) > other.end || hasDiscarded(other) || p.replicas.every(canLead);
   const longer = endsOf(others).filter(
     (one) => canLead(one.id) && best.every((other) => continues(p, one, other) && isWorthLeading(one, other)),
   );
