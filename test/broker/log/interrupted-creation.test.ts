@@ -6,7 +6,7 @@ import { encodePartitionMetadata } from "../../../src/broker/log/files/file-name
 import { writeSmallFile } from "../../../src/broker/log/files/small-files.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import { effectiveTopicSettings } from "../../../src/controller/metadata/topic-settings.js";
-import { topicRules } from "../../../src/broker/replication/replica.js";
+import { topicRules } from "../../../src/broker/replication/topic-rules.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
 test("after an interrupted log creation, the next process makes the topic id durable before any append", async () => {
