@@ -26,10 +26,16 @@ test("partitions without new records are not examined, though every response has
   const { id, clock, manager } = await stage(50);
   const sent: Promise<unknown>[] = [];
   const looked = vi.spyOn(manager, "fetch");
-  for (let i = 0; i < 400; i++, await clock.sleep(0.5)) {
-    sent.push(cluster.produce(1, id, ["v"], { partition: i < 100 ? i % 50 : 0 }));
-    if (i === 300) looked.mockClear();
-  }
+  const produce = async (partition: number) => {
+    sent.push(cluster.produce(1, id, ["v"], { partition }));
+    await clock.sleep(0.5);
+  };
+  const isReplicated = (broker: number) =>
+    [...cluster.broker(broker).manager.held].every(({ highWatermark }) => highWatermark >= 2);
+  for (let i = 0; i < 100; i++) await produce(i % 50);
+  for (let i = 0; i < 1_000 && ![2, 3].every(isReplicated); i++) await produce(0);
+  looked.mockClear();
+  for (let i = 0; i < 100; i++) await produce(0);
   expect(new Set(looked.mock.calls.flatMap(([items]) => items.map(({ ref }) => ref.partition)))).toEqual(new Set([0]));
   await Promise.all(sent);
 });

@@ -87,10 +87,20 @@ describe("corruption that is found while running", () => {
     await expectIdentical(ids, bytes);
     expect(await offsets()).toEqual(ALL);
     expect(stage.partition().partitionEpoch).toBe(partitionEpoch);
-    expect(eventsOf(a, "damage-repaired")).toMatchObject([
-      { from: 1, to: 2, sources: [c] },
-      { from: 8, to: 9, sources: [b] },
-    ]);
+    // The first repair of a batch copies the only intact one. The second has the choice of two.
+    const repairs = ids
+      .flatMap((id) => brokerOf(id)?.world.events.partitionEntries() ?? [])
+      .sort((one, other) => one.atMs - other.atMs)
+      .flatMap(({ facts }) => (facts.kind === "damage-repaired" ? [facts] : []));
+    for (const [from, source] of [
+      [1, c],
+      [4, a],
+      [8, b],
+    ] as const)
+      expect(repairs.filter((repair) => repair.from === from)).toMatchObject([
+        { to: from + 1, sources: [source] },
+        { to: from + 1 },
+      ]);
     expect(ids.flatMap((id) => stage.files(id, /damaged/))).toEqual([]);
   });
 
