@@ -9,6 +9,7 @@ import { isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { LogError } from "../../log/partition-log.js";
 import type { CorruptSegment } from "../../log/repair/log-repair.js";
+import { hasSpace } from "../disks/low-space-write-rules.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
 import { BucketProducers } from "./bucket-producers.js";
@@ -53,6 +54,8 @@ export class ReplicaRepair {
   #abandonQuery: () => void = () => undefined;
   #awaitedSinceMs: number | null = null;
   #failure: { readonly cause: keyof typeof RETRY_MS; readonly untilMs: number } | null = null;
+  /** Whether the last attempt began on a full disk. If the attempt itself fills the disk, it has to wait longer. */
+  #beganWithoutSpace = false;
   #lastLogged = "";
   readonly #sinceMs: number;
 
@@ -80,6 +83,17 @@ export class ReplicaRepair {
   }
 
   async run(): Promise<void> {
+    const unsubscribe = this.replica.log.space.onChange(() => {
+      if (this.#hasGainedSpace) this.wake();
+    });
+    await this.#runRounds().finally(unsubscribe);
+  }
+
+  get #hasGainedSpace(): boolean {
+    return this.#failure?.cause === "no-space" && this.#beganWithoutSpace && hasSpace(this.replica.log);
+  }
+
+  async #runRounds(): Promise<void> {
     const { clock } = this.world;
     await clock.yield(); // corruption is marked in the middle of reads and role changes
     if (!this.#isStopped) await this.replica.log.repair.checkFiles(); // files are rarely lost one at a time
@@ -98,12 +112,17 @@ export class ReplicaRepair {
   async #round(): Promise<"done" | "progress" | "wait"> {
     const { replica, parts } = this;
     const { repair } = replica.log;
+    if (this.#hasGainedSpace) this.#failure = null;
+    if (this.#failure === null) this.#beganWithoutSpace = !hasSpace(replica.log);
     if (!repair.isNeeded) return repair.finish().then(() => "done");
     await repair.saveMarks();
     const segments = await parts.scans.run(() => repair.locate());
     if (!repair.isNeeded) return "progress";
     const isObsolete = this.#failure?.cause === "unreadable" && repair.isReplayDue;
-    if (isObsolete || this.world.clock.nowMs() >= (this.#failure?.untilMs ?? Infinity)) this.#failure = null;
+    if (isObsolete || this.world.clock.nowMs() >= (this.#failure?.untilMs ?? Infinity)) {
+      this.#failure = null;
+      this.#beganWithoutSpace = !hasSpace(replica.log);
+    }
     const sources = await parts.transfers.run(async () => {
       const asked = this.#sources();
       if (asked === null) return "wait";

@@ -104,6 +104,20 @@ describe("corruption that is found while running", () => {
     expect(ids.flatMap((id) => stage.files(id, /damaged/))).toEqual([]);
   });
 
+  test("is repaired as soon as a full disk has space again", async () => {
+    const { b, ids, bytes } = await written();
+    const volume = stage.cluster.node(b).machine.disk.volume("/data");
+    volume.leaveFree(0);
+    await stage.until("the disk is full", () => replicaOn(b)?.log.space.level === "none");
+    stage.flip(b, { batch: 1, ...IN_RECORD });
+    await stage.until("the repair has failed", () => (brokerOf(b)?.repairs.counts.failed ?? 0) > 0);
+    await stage.sim.sleep(7_000);
+    volume.leaveFree(Infinity);
+    await stage.sim.sleep(2_000);
+    expect(stage.bytesOf(b)).toEqual(bytes);
+    await expectIdentical(ids, bytes);
+  });
+
   test("takes the batches of one range from several replicas", async () => {
     const { a, b, c, ids, bytes } = await written([], 1 << 20);
     for (const [id, batches] of [
