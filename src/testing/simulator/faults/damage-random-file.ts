@@ -104,8 +104,16 @@ function damageSegment(stage: FaultContext, replica: StoredReplica, kind: Kind, 
     how,
     `, offsets ${first.base} to ${last.last} of ${topic}-${state.index}${isTail ? ", in the tail" : ""}`,
   );
+  // The journal cannot make bytes durable that it cannot read. That is a failed sync, which takes the disk offline.
+  if (kind === "unreadable" && last.last >= runningDurableEnd(replica)) stage.corruption.beginFailing(node.id)();
   replicas.damageSegment(replica, segment, path, how, loss);
   return true;
+}
+
+/** The end of the synced batches, or Infinity if no running broker has the log open. */
+function runningDurableEnd({ node, state }: StoredReplica): number {
+  const replica = node.isUp ? node.current?.broker?.services.replicas.replica(state.topicId, state.index) : null;
+  return replica?.log.durableEnd ?? Infinity;
 }
 
 function hasSuccessor({ content }: StoredSegment, { end }: StoredBatch): boolean {
