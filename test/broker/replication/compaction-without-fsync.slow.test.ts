@@ -8,8 +8,9 @@ test("followers of a non-durable compacted topic sync a record long before a tom
     "kontiki.acks.durable": "false",
     "delete.retention.ms": "0",
   });
-  await stage.write(1);
   const synced = () => [2, 3].map((id) => stage.replica(id).log.durableEnd);
+  await stage.sim.sleep(1_000); // the sync of a new segment could include the record
+  await stage.write(1);
   expect(synced()).toEqual([0, 0]);
   await stage.sim.sleep(11_000);
   expect(synced()).toEqual([1, 1]);

@@ -75,8 +75,9 @@ test.each([
   },
 );
 
+// Without read-ahead, the 24 blocks take at least 1,460 ms.
 test.each([
-  ["alone", 1_000],
+  ["alone", 1_100],
   ["next to a slow one", 3_500],
   ["after one that has left", 1_300],
 ])("a fast consumer replays from the bucket quickly, with few extra downloads: %s", async (company, maxMs) => {

@@ -245,6 +245,7 @@ describe("an elected replica with a hole after a power loss", () => {
     await start(stage, other);
     await stage.leads(leader);
     await stage.inSync(2);
+    await repaired(stage, leader);
     expect(await stage.read()).toEqual([0, 1, 2, 3]);
   });
 
