@@ -352,6 +352,13 @@ describe("the only eligible replica is compared with all others after a crash", 
     expect(leaders).toEqual(["3 after the timeout", "1 after the timeout"]);
   });
 
+  test("and a torn log does not lead to wait for a replica that runs 0.5.0", () => {
+    const cluster = afterCrashes();
+    cluster.register(2, { reads: 7 });
+    cluster.unfence(2);
+    expect(cluster.compare({ 1: [1, 11, undefined, { tornFrom: 8 }], 3: [1, 8] })).toBe("3");
+  });
+
   test("even if all its records were deleted, which leaves it no epoch", () => {
     const leaders = [7, 8].map((highWatermark) =>
       afterCrashes().compare({ 1: [1, 9, undefined, { highWatermark }], 2: [1, 5], 3: [-1, 8] }),

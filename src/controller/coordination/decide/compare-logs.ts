@@ -110,9 +110,11 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   if (down.length > 0 && !isDue) return { is: "waiting" };
   const silent = others.filter((id) => canLead(id) && endsOf([id]).length === 0);
   const best = compared.filter(({ id }) => longest.includes(id));
-  // A leader with a torn write waits for every replica that is down, which only earlier intact records justify.
+  // A leader with a torn write waits for every replica that cannot answer, which only earlier intact records justify.
+  // A replica without a report may run 0.5.0, or be down and not fenced yet.
+  const canAllAnswer = endsOf(p.replicas.filter(canLead)).length === p.replicas.length;
   const isWorthLeading = ({ tornFrom }: ReplicaEnd, other: ReplicaEnd) =>
-    (tornFrom ?? Infinity) > other.end || hasDiscarded(other) || p.replicas.every(canLead);
+    (tornFrom ?? Infinity) > other.end || hasDiscarded(other) || canAllAnswer;
   const longer = endsOf(others).filter(
     (one) => canLead(one.id) && best.every((other) => continues(p, one, other) && isWorthLeading(one, other)),
   );

@@ -97,6 +97,19 @@ describe("an elected replica that cannot rewrite its segment", () => {
   });
 });
 
+test("a torn ineligible log is not elected to wait for a dead broker that is not fenced yet", async () => {
+  stage = await DamagedCluster.make(7, { "broker.session.timeout.ms": "18000" });
+  const [a = 0, b = 0, c = 0] = await stage.create(3);
+  await write([a, b, c], ...VALUES);
+  for (const id of [c, b, a]) await stage.stopNode(id);
+  await afterPowerLoss([b, c], (id, batches) => (id === b ? batches.with(3, torn(batches[3])) : batches.slice(0, 3)));
+  stage.cluster.node(c).wanted = false;
+  stage.cluster.node(c).machine.powerLoss("none");
+  await afterPowerLoss([a], (_, batches) => batches.slice(0, 3));
+  await stage.sim.sleep(40_000);
+  expect([a, b].map((id) => replicaOn(id)?.role.name)).toEqual(["leader", "follower"]);
+});
+
 test("a hole that hides a new leader epoch is not filled with a diverged batch that was retried", async () => {
   const [a, b] = await written();
   await stage.stopNode(a, "clean");
