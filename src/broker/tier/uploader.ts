@@ -104,13 +104,13 @@ export class Uploader {
     const state =
       plan.state === "new" ? writer.document("state", (this.#state ??= await this.#stateAt(end))) : plan.state.id;
     await writer.verify();
-    const first = await remote.segments({ ...list, row: old }, ({ next }) => next > start).next();
+    const bytes = await this.#bytesOf(list);
     const id = writer.idOf("manifest");
     const row: TierRow = {
       start,
       end,
       lastEpoch,
-      bytes: first.done === true ? 0 : list.endPosition - first.value.position,
+      bytes,
       maxTimestampMs: spanOf([...list.pages, ...list.segments]).maxTimestampMs,
       generation: writer.generation,
       manifest: id,
@@ -123,6 +123,16 @@ export class Uploader {
     // Written last, so that every manifest in the bucket is complete, and verified by reading it back.
     await remote.bucket.put(...remote.encode(id, "manifest", this.#manifest));
     return await remote.read(id, "manifest");
+  }
+
+  /** The size from the first segment on. An upload that only appends does not depend on the oldest page. */
+  async #bytesOf(list: SegmentList): Promise<number> {
+    const { replaced: old, start, kept, pieces } = this.plan;
+    const reading = this.source.remote.segments({ ...list, row: old }, ({ next }) => next > start).next();
+    const isAppend = start === old.start && pieces.every(({ base }) => base >= old.end);
+    const first = await (isAppend ? unlessLost(reading) : reading);
+    if (first === null) return old.bytes + list.endPosition - kept.endPosition;
+    return first.done === true ? 0 : list.endPosition - first.value.position;
   }
 
   async #stateAt(end: number): Promise<Uint8Array> {

@@ -328,19 +328,31 @@ test("a lost page below the local log is rebuilt once a read has missed it", asy
   expect(await stage.read()).toEqual(range(0, 140));
 }, 60_000);
 
-test("uploads continue if a lost page cannot be rebuilt", async () => {
-  const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [2]);
-  for (let page = 0; page < 2; page++) {
-    await stage.write(140);
-    await stage.offloaded();
-  }
-  expect(stage.keys(".page")).toHaveLength(2);
-  await restartLeader(stage, [...stage.keys(".page").slice(1), ...stage.keys(".log").slice(200, 201)]);
-  await stage.fetch({ t: 190 });
-  await stage.sim.sleep(30_000);
-  expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
-  await stage.write(5);
-  await stage.until("they are uploaded", () => stage.row.end >= 284);
-  await stage.sim.sleep(30_000);
-  expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
-}, 60_000);
+test.each([
+  { which: "oldest", page: 0, segment: 60 },
+  { which: "newest", page: 1, segment: 200 },
+])(
+  "uploads continue if the $which page is lost and cannot be rebuilt",
+  async ({ page: lost, segment }) => {
+    const stage = await TieredStage.make({ "internal.segment.bytes": "1100" }, [2]);
+    for (let page = 0; page < 2; page++) {
+      await stage.write(140);
+      await stage.offloaded();
+    }
+    expect(stage.keys(".page")).toHaveLength(2);
+    await restartLeader(stage, [
+      ...stage.keys(".page").slice(lost, lost + 1),
+      ...stage.keys(".log").slice(segment, segment + 1),
+    ]);
+    await stage.fetch({ t: segment - 10 });
+    await stage.sim.sleep(30_000);
+    expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
+    const bytesPerRecord = stage.row.bytes / stage.row.end;
+    await stage.write(5);
+    await stage.until("they are uploaded", () => stage.row.end >= 284);
+    expect(stage.row.bytes).toBe(bytesPerRecord * stage.row.end);
+    await stage.sim.sleep(30_000);
+    expect(problemOf(stage)).toMatchObject({ code: "object-lost" });
+  },
+  60_000,
+);
