@@ -1,7 +1,7 @@
 // The image beside /app and Node: its configuration, a shell, and the scripts and folders that users of other Kafka images rely on.
 //
 //   node deploy/image-root.mjs FOLDER PACKAGES     PACKAGES: a folder into which `dpkg -x` has unpacked those of DEBIAN_PACKAGES
-import { chmodSync, chownSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -15,7 +15,9 @@ export const CONFIG = {
   Cmd: ["/etc/kafka/docker/run"],
 };
 
-export const DEBIAN_PACKAGES = ["busybox-static", "bash-static"];
+const SHELLS = ["busybox-static", "bash-static"];
+/** Node needs libatomic, which the base image lacks. Its license is in the base image, with that of libstdc++. */
+export const DEBIAN_PACKAGES = [...SHELLS, "libatomic1"];
 
 /** Of BusyBox: what start scripts and health checks call. None has the name of a command of kontiki. */
 export const APPLETS =
@@ -92,12 +94,12 @@ export function rootEntries(packages) {
   });
   const link = (path, target) => ({ path, type: "link", mode: 0o777, uid: 0, target });
   const packaged = (path) => readFileSync(join(packages, path));
+  const [atomic] = globSync("usr/lib/*/libatomic.so.1", { cwd: packages });
   return [
+    file(atomic, packaged(atomic), 0o644),
     file("bin/busybox", packaged("bin/busybox")),
     file("bin/bash", packaged("bin/bash-static")),
-    ...DEBIAN_PACKAGES.map((name) => `usr/share/doc/${name}/copyright`).map((path) =>
-      file(path, packaged(path), 0o644),
-    ),
+    ...SHELLS.map((name) => `usr/share/doc/${name}/copyright`).map((path) => file(path, packaged(path), 0o644)),
     link("bin/sh", "bash"), // BusyBox's shell drops variables with a dash in their name, as for SCRAM-SHA-512
     ...APPLETS.map((name) => link(`usr/bin/${name}`, "/bin/busybox")),
     ...Object.entries(SCRIPTS).map(([path, text]) => file(path, text)),

@@ -49,7 +49,6 @@ export default defineConfig({
     env: { KONTIKI_PROFILE: "none" }, // a developer's current profile may be a production cluster
     maxWorkers: 2,
     setupFiles: ["test/claim-ports.mts"],
-    experimental: { fsModuleCache: true }, // otherwise each project would transform the sources again
     // Only `npm run coverage` enables this. The report is for finding untested code, so it has no threshold.
     coverage: {
       include: ["src/**/*.{ts,tsx}"],

@@ -8,7 +8,6 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import zlib from "node:zlib";
 
 const root = join(import.meta.dirname, "../..");
 const output = (line) => spawnSync("sh", ["-c", line], { cwd: root, encoding: "utf8" }).stdout?.trim() ?? "";
@@ -33,7 +32,6 @@ const BY_DESIGN = [
 // prettier-ignore
 const BY_MACHINE = [
   { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isRoot, why: "root may read every file" },
-  { in: "compression.e2e.test.ts", name: /platformatic.* with zstd/, most: 2, when: !("zstdCompressSync" in zlib), why: "that client needs Node 22.15 for zstd" },
   { in: "completion.e2e.test.ts", name: /^zsh completes/, most: 1, when: lacks("zsh"), why: "there is no zsh" },
   { in: "completion.e2e.test.ts", name: /^fish completes/, most: 1, when: lacks("fish"), why: "there is no fish" },
   { in: "host/listening.test.ts", name: /localhost binds both of its addresses/, most: 1, when: lacksIpv6, why: "there is no IPv6" },

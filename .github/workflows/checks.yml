@@ -14,20 +14,12 @@ permissions:
 
 jobs:
   node:
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { node: 20, options: --runtime }
-          - { node: 22, options: --runtime }
-          - { node: 24, options: --skip=image --skip=kubernetes }
-          - { node: 26, options: --runtime }
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.full && 300 || 90 }} # a runner starts without cached downloads
     # The checks install Debian's packages as root. The tests mount file systems, create namespaces, and need an init
     # process that reaps orphans.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
@@ -35,13 +27,13 @@ jobs:
           fetch-depth: 0 # the upgrade tests build released commits
           persist-credentials: false
       - run: git config --system --add safe.directory '*' # the runner's user owns the workspace
-      - run: .ci/run ${{ inputs.full && '--full' || '' }} ${{ matrix.options }}
+      - run: .ci/run ${{ inputs.full && '--full' || '' }} --skip=image --skip=kubernetes
         env:
           KONTIKI_CI_REPORTS: /tmp/reports
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: ${{ !cancelled() }}
         with:
-          name: node-${{ matrix.node }}-${{ github.run_attempt }}
+          name: node-${{ github.run_attempt }}
           path: /tmp/reports
           retention-days: 14
 
@@ -52,7 +44,7 @@ jobs:
     # Podman creates cgroups, which it cannot do below a cgroup v2 that contains processes, such as a container's root.
     # Its overlay storage is in /tmp, and cannot be on the container's own overlay file system.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
@@ -79,7 +71,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@6044e13b5dc448c55e2357c09f80417699197238 # v6.2.0
         with:
-          node-version: 24
+          node-version: 26
           check-latest: true
       - run: docker build -f deploy/Dockerfile -t kontiki:ci .
       - run: kind create cluster --name kontiki --wait 5m

@@ -14,7 +14,7 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: node:24-bookworm # the image is assembled from Debian 12's packages
+    container: node:26-bookworm # the image is assembled from Debian 12's packages
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -51,7 +51,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@6044e13b5dc448c55e2357c09f80417699197238 # v6.2.0
         with:
-          node-version: 24 # trusted publishing requires npm 11.5.1
+          node-version: 26
       - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:
           name: release

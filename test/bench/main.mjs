@@ -3,7 +3,7 @@
 //   npm run bench [-- OPTIONS]          hot-paths
 //   npm run bench -- NAME [OPTIONS]     `NAME --help` explains it
 //   npm run bench -- --list
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { ALIASES, SCENARIOS } from "./comparison/plan.mjs";
@@ -100,12 +100,9 @@ const needsBuild = name !== "first-start" && directory !== "report";
 if (needsBuild && spawnSync("npm run -s build", { cwd: root, shell: true, stdio: "inherit" }).status !== 0)
   process.exit(1);
 
-const node = ["sim-speed", "aged", "neighbours", "large-topic", "tiered"].includes(name)
-  ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
-  : process.execPath;
 const flags = MEASURE_MEMORY.includes(name) ? ["--expose-gc"] : [];
 const script = join(import.meta.dirname, directory, `${name}.mjs`);
-const benchmark = spawn(node, [...flags, script, ...options], { stdio: "inherit" });
+const benchmark = spawn(process.execPath, [...flags, script, ...options], { stdio: "inherit" });
 process.on("SIGINT", () => undefined); // Ctrl-C reaches the benchmark too, which has nodes to stop
 process.on("SIGTERM", () => benchmark.kill("SIGTERM"));
 const [code] = await once(benchmark, "exit");

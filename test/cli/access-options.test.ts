@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
 import { API_PERMISSIONS, rejectionOf, permissionOn, permissionFor } from "../../src/client/cluster/error-responses.js";
@@ -94,7 +94,7 @@ describe("ACLs", () => {
     [{ deny: ["a"], operation: ["read"], topic: ["t"], host: ["10.0.0.*"] }, "this would deny nobody"],
   ] as const)("%j is not a valid ACL", (words, wrong) => expect(() => rulesOf(words)).toThrow(wrong));
 
-  test("every option either changes the ACLs or is rejected with a reason", () => {
+  test("every option either changes the ACLs or is rejected with a reason", async () => {
     const given = fc.record(
       {
         allow: fc.constant(["a"]),
@@ -119,7 +119,7 @@ describe("ACLs", () => {
         return "refused";
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(given, (words) => {
         for (const read of [rulesOf, (some: RuleWords) => filtersOf(some, "literal")]) {
           const all = outcome(() => read(words));

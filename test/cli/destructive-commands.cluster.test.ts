@@ -81,7 +81,7 @@ describe("with records", () => {
     expect(await topics()).toEqual(["orders"]);
     const { said } = await typed("kontiki topics delete orders --json", kafka);
     expect(JSON.parse(said)).toMatchObject({ name: "orders", deleted: true, records: 1_200, uncountedPartitions: 0 });
-    await expect.poll(topics).toEqual([]);
+    await expect.poll(() => topics()).toEqual([]);
   });
 
   test("topics empty needs --yes from a script, and later records keep their headers and timestamp", async () => {

@@ -1,6 +1,6 @@
 /** Command lines of Kafka's scripts and of kcat, typed after `kontiki`. */
 import { Command as Parser } from "commander";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/cli/command.js";
 import { ACTIONS, OPTIONS } from "../../src/cli/kafka-tool-compat/option-translation-table.js";
@@ -120,7 +120,7 @@ test("every translation belongs to a command, and none is hidden by an option of
       expect([...commands.keys()]).toContain(`${path} ${action}`.trim());
 });
 
-test("a command line in Kontiki's own syntax is unchanged, whatever its values look like", () => {
+test("a command line in Kontiki's own syntax is unchanged, whatever its values look like", async () => {
   const program = makeProgram();
   const foreign = Object.values({ ...ACTIONS, ...OPTIONS }).flatMap((rules) => Object.keys(rules));
   const value = fc.oneof(fc.constantFrom(...foreign, "--", "-b", "-Ceq"), fc.string());
@@ -134,7 +134,7 @@ test("a command line in Kontiki's own syntax is unchanged, whatever its values l
         .tuple(fc.array(option, { maxLength: 4 }), fc.array(value, { maxLength: 2 }))
         .map(([options, rest]) => [...command.path().split(" ").slice(1), ...options.flat(), "--", ...rest]);
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(...lines), (line) => void expect(inOurWords(program, line)).toEqual(line)),
     { seed: 46, numRuns: 2_000 },
   );

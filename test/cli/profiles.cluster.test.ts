@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { readClientProperties } from "../../src/cli/connect/librdkafka-config-translation.js";
 import { profileText } from "../../src/cli/connect/profile-file.js";
@@ -171,12 +171,12 @@ test("a connection error names the profile, and advice for an administrator does
   expect((await run("kontiki topics list")).err).toContain("you meant to use profile prod");
 });
 
-test("a saved password is read back unchanged", () => {
+test("a saved password is read back unchanged", async () => {
   const property = fc.property(fc.string({ unit: fc.constantFrom(..."\\\n\r=:# unä") }), (text) => {
     const saved = profileText(new Map([["sasl.password", `x${text}`]]));
     expect(readClientProperties(saved).values.get("sasl.password")).toBe(`x${text}`);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test("several topics have a result each, and delete checks all of them first", async () => {

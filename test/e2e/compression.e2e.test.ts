@@ -1,4 +1,3 @@
-import * as zlib from "node:zlib";
 import {
   Consumer,
   Producer,
@@ -22,47 +21,43 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
 
   describe("@platformatic/kafka, with one topic per codec", () => {
     for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"] satisfies CompressionAlgorithmValue[]) {
-      // This client uses Node's zstd support, which was added in Node 22.15.
-      test.skipIf(compression === "zstd" && !("zstdCompressSync" in zlib))(
-        `reads what it wrote with ${compression}`,
-        async () => {
-          const topic = `compressed-${compression}`;
-          const admin = kafka.admin();
-          await admin.connect();
-          await admin.createTopics({ topics: [{ topic, numPartitions: 1 }], waitForLeaders: true });
-          await admin.disconnect();
-          const sent = Array.from({ length: 200 }, (_, i) => `value ${i} ${"abc".repeat(i % 50)}`);
-          const producer = new Producer({
-            clientId: "p",
-            bootstrapBrokers: cluster.brokers,
-            serializers: stringSerializers,
-            idempotent: true,
-          });
-          await producer.send({
-            compression,
-            acks: -1,
-            messages: sent.map((value, i) => ({ topic, key: `k${i}`, value, headers: { h: `h${i}` } })),
-          });
-          producer.close(true);
-          const consumer = new Consumer({
-            clientId: "c",
-            groupId: `g-${topic}`,
-            bootstrapBrokers: cluster.brokers,
-            deserializers: stringDeserializers,
-          });
-          const stream = await consumer.consume({ topics: [topic], mode: "earliest", autocommit: true });
-          const got: string[] = [];
-          for await (const message of stream) {
-            got.push(
-              `${String(message.value)}|${[...message.headers].map(([name, value]) => `${name}=${value}`).join()}`,
-            );
-            if (got.length === sent.length) break;
-          }
-          await stream.close();
-          consumer.close(true);
-          expect(got).toEqual(sent.map((value, i) => `${value}|h=h${i}`));
-        },
-      );
+      test(`reads what it wrote with ${compression}`, async () => {
+        const topic = `compressed-${compression}`;
+        const admin = kafka.admin();
+        await admin.connect();
+        await admin.createTopics({ topics: [{ topic, numPartitions: 1 }], waitForLeaders: true });
+        await admin.disconnect();
+        const sent = Array.from({ length: 200 }, (_, i) => `value ${i} ${"abc".repeat(i % 50)}`);
+        const producer = new Producer({
+          clientId: "p",
+          bootstrapBrokers: cluster.brokers,
+          serializers: stringSerializers,
+          idempotent: true,
+        });
+        await producer.send({
+          compression,
+          acks: -1,
+          messages: sent.map((value, i) => ({ topic, key: `k${i}`, value, headers: { h: `h${i}` } })),
+        });
+        producer.close(true);
+        const consumer = new Consumer({
+          clientId: "c",
+          groupId: `g-${topic}`,
+          bootstrapBrokers: cluster.brokers,
+          deserializers: stringDeserializers,
+        });
+        const stream = await consumer.consume({ topics: [topic], mode: "earliest", autocommit: true });
+        const got: string[] = [];
+        for await (const message of stream) {
+          got.push(
+            `${String(message.value)}|${[...message.headers].map(([name, value]) => `${name}=${value}`).join()}`,
+          );
+          if (got.length === sent.length) break;
+        }
+        await stream.close();
+        consumer.close(true);
+        expect(got).toEqual(sent.map((value, i) => `${value}|h=h${i}`));
+      });
     }
   });
 

@@ -1,4 +1,3 @@
-/** Nodes are started on the newest supported Node.js, because Node.js 20 has no `process.execve`. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
@@ -13,14 +12,12 @@ const ROOT = join(__dirname, "../..");
 const MAIN = join(ROOT, "dist/main.js");
 const LIMIT = { KONTIKI_MEMORY_LIMIT_BYTES: `${24_576 * MIB}` };
 
-let node = process.execPath;
+const node = process.execPath;
 let directory = "";
 
 beforeAll(() => {
-  if (!("execve" in process))
-    node = execFileSync("bash", [join(ROOT, ".ci/newest-node")], { encoding: "utf8", stdio: "pipe" }).trim();
   directory = fs.mkdtempSync(join(tmpdir(), "kontiki-memory-"));
-}, 150_000);
+});
 afterAll(() => fs.rmSync(directory, { recursive: true, force: true }));
 
 async function configFile(...more: readonly string[]): Promise<string> {

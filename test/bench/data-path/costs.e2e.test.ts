@@ -19,15 +19,13 @@ interface Result {
 const ROOT = join(__dirname, "../../..");
 const SCRIPT = "test/bench/data-path/cost-counts.mjs";
 const LIMITS_FILE = "test/bench/data-path/cost-limits.json";
-/** `.ci/run` sets this variable to Node 24, whichever version runs the tests. */
-const NODE = process.env["TEST_KONTIKI_COSTS_NODE"] ?? process.execPath;
 /** These counts include Node's own functions, which differ between versions. */
-const WITH_NODE = { major: "24", names: new Set<Name>(["functionsPerRecord", "callsPerRecord"]) };
+const WITH_NODE = { major: "26", names: new Set<Name>(["functionsPerRecord", "callsPerRecord"]) };
 /** The margin of a new limit over its count. The off-heap count is small, so it varies more. */
 const marginOf = (name: Name): number => (name === "offHeapBytesPerByte" ? 1.5 : 1.05);
 const TOP_FUNCTIONS = 25;
 
-const run = (...words: string[]) => promisify(execFile)(NODE, words, { cwd: ROOT });
+const run = (...words: string[]) => promisify(execFile)(process.execPath, words, { cwd: ROOT });
 
 /** The mutant harness runs this file in a copy of the sources that has no build, and changes them between runs. */
 const lacksBuild = !existsSync(join(ROOT, "dist"));

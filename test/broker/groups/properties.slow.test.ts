@@ -7,7 +7,7 @@
  *  G4      a fetch returns the last acknowledged commit or a later one with unknown outcome, never a spurious -1
  *  G7      a coordinator acknowledges nothing once another broker leads its partition
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { readRecords } from "../../../src/protocol/records/record-reader.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -283,15 +283,14 @@ test(
     let acks = 0;
     let assignments = 0;
     await fc.assert(
-      fc.asyncProperty(story, async (commands) => {
+      fc.property(story, async (commands) => {
         const oracle = await run(commands);
         acks += oracle.acks;
         assignments += oracle.assignments;
       }),
       {
         numRuns: Number(process.env["KONTIKI_RUNS"] ?? 100),
-        interruptAfterTimeLimit: 45_000,
-        markInterruptAsFailure: false,
+        plugins: [fc.interruptAfterTimeLimit(45_000)],
         seed: Number(process.env["KONTIKI_SEED"] ?? 20261125),
       },
     );

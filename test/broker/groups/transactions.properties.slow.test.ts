@@ -2,7 +2,7 @@
  * Plain commits, transactional commits, markers, deletions and failovers in random order. Clients always read what a
  * naive replay of the log yields, and the log contains every acknowledged write.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
@@ -191,11 +191,10 @@ async function run(commands: readonly Command[], count: Count): Promise<void> {
 test("every coordinator serves the offsets that the log contains", { timeout: 60_000 }, async () => {
   const count: Count = { committed: 0, inTransaction: 0, ended: 0, unstable: 0 };
   await fc.assert(
-    fc.asyncProperty(fc.array(command, { minLength: 5, maxLength: 60 }), (commands) => run(commands, count)),
+    fc.property(fc.array(command, { minLength: 5, maxLength: 60 }), (commands) => run(commands, count)),
     {
       numRuns: Number(process.env["KONTIKI_RUNS"] ?? 150),
-      interruptAfterTimeLimit: 45_000,
-      markInterruptAsFailure: false,
+      plugins: [fc.interruptAfterTimeLimit(45_000)],
       seed: Number(process.env["KONTIKI_SEED"] ?? 20261222),
     },
   );

@@ -1,5 +1,5 @@
 /** The pure parts: producers, epochs, retention, indexes, write queue, scheduler, pools. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { CoalescedTask } from "../../../src/platform/base/coalesced-task.js";
@@ -207,9 +207,9 @@ describe("idempotence", () => {
     ],
   ])("%s", (_name, batches, expected, refused) => expect(told(batches, refused)).toEqual(expected));
 
-  test("sequence arithmetic wraps in both directions", () => {
+  test("sequence arithmetic wraps in both directions", async () => {
     expect([addSequence(MAX, 1), addSequence(MAX - 1, 3), addSequence(0, 5)]).toEqual([0, 1, 5]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(MAX), fc.nat(1000), (first, delta) => {
         expect(
           firstSequence({ lastSequence: addSequence(first, delta), offsetDelta: delta, lastOffset: 0, timestampMs: 0 }),
@@ -387,8 +387,8 @@ describe("retention", () => {
 });
 
 describe("indexes", () => {
-  test("agree with a linear search, and round-trip through bytes", () => {
-    fc.assert(
+  test("agree with a linear search, and round-trip through bytes", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 500 })), { maxLength: 60 }),
         (steps) => {

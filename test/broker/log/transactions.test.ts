@@ -2,7 +2,7 @@
  * Checks a log's transaction rules (record-format.md §7 and §8) against a model that keeps the whole history and scans
  * it for each answer.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { TransactionEnd, VerificationGuard } from "../../../src/broker/log/partition-log.js";
 import { OpenTransactions } from "../../../src/broker/log/producers/open-transactions.js";
@@ -140,10 +140,10 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.record({ is: fc.constant("restart" as const) }) },
 ); // prettier-ignore
 
-test("batches, markers, last stable offset and aborted transactions match the model for any order of operations", () => {
+test("batches, markers, last stable offset and aborted transactions match the model for any order of operations", async () => {
   const seen = new Map<string, number>();
   const note = (what: string) => seen.set(what, (seen.get(what) ?? 0) + 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { minLength: 10, maxLength: 60 }), (actions) => {
       const history = new History();
       let producers = new ProducerStateManager();

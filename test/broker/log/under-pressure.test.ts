@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   ACTIVE_SHARE,
@@ -60,7 +60,7 @@ const anyLogs = fc
 const bytesOf = (ones: readonly ({ readonly bytes: number } | undefined)[]) =>
   ones.reduce((sum, one) => sum + (one?.bytes ?? 0), 0);
 
-test("with any timestamps, each log loses only a prefix of stable, closed segments, and the minimum size is retained", () => {
+test("with any timestamps, each log loses only a prefix of stable, closed segments, and the minimum size is retained", async () => {
   const property = fc.property(anyLogs, fc.nat(4_000), fc.nat(2_000), (logs, totalBytes, wantedBytes) => {
     const doomed = segmentsToDelete(logs, { totalBytes, wantedBytes });
     for (const one of logs) {
@@ -76,10 +76,10 @@ test("with any timestamps, each log loses only a prefix of stable, closed segmen
       totalBytes * FLOOR_SHARE,
     );
   });
-  fc.assert(property, { seed: 31, numRuns: 500 });
+  await fc.assert(property, { seed: 31, numRuns: 500 });
 });
 
-test("the largest active segments are rolled until the rest fit their budget", () => {
+test("the largest active segments are rolled until the rest fit their budget", async () => {
   const property = fc.property(anyLogs, fc.nat(8_000), (logs, totalBytes) => {
     const closed = segmentsToClose(logs, totalBytes * ACTIVE_SHARE);
     const open = logs.filter((one) => !closed.includes(one)).map((one) => one.segments.at(-1));
@@ -89,5 +89,5 @@ test("the largest active segments are rolled until the rest fit their budget", (
     expect(bytesOf([...open, smallest])).toBeGreaterThan(totalBytes * ACTIVE_SHARE);
     expect(open.filter((one) => (one?.bytes ?? 0) > smallest.bytes)).toEqual([]);
   });
-  fc.assert(property, { seed: 31, numRuns: 500 });
+  await fc.assert(property, { seed: 31, numRuns: 500 });
 });

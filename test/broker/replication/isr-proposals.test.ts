@@ -411,7 +411,7 @@ describe("after any sequence of events", () => {
 
   test("the ISR of an idle partition converges: no follower needs another record to rejoin", () =>
     fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const bench = new Bench();
         const controlled = new Controlled(bench);
         const { partition } = controlled;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   COMMIT_MIN_MS,
@@ -87,9 +87,9 @@ test("stalled commits do not enable write delays on a fast network, and one fast
   expect(far.isActive).toBe(false);
 });
 
-test("no request waits longer than the maximum interval, whatever the commit times are", () => {
+test("no request waits longer than the maximum interval, whatever the commit times are", async () => {
   const step = fc.record({ gapMs: fc.nat(12), commitMs: fc.nat(200), inFlight: fc.nat(5) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
       const policy = after(5);
       const arrivals: number[] = [];

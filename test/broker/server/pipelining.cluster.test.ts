@@ -2,7 +2,7 @@
  * Many produce requests are in flight on one connection: small and large, cheap and expensive to validate. They must be
  * accepted in order and stored unchanged.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
 import { jobs } from "../../../src/node/thread-jobs.js";
@@ -77,7 +77,7 @@ describe("a pipeline of produce requests", () => {
   test("is accepted in order and stored as sent", async () => {
     let run = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(anyRequest, { minLength: 4, maxLength: 12 }), async (requests) => {
+      fc.property(fc.array(anyRequest, { minLength: 4, maxLength: 12 }), async (requests) => {
         const name = `pipeline-${run++}`;
         await createTopics(port, [{ name, configs: [] }]);
         await withClient(port, async (client) => {

@@ -3,7 +3,7 @@
  * request order, and the queue is bounded.
  */
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RequestQueue, type Slot } from "../../../src/broker/server/request-queue.js";
 
 const queue = (limits = { slots: 4, waitingBytes: 100 }) =>
@@ -91,34 +91,38 @@ test("the queue's count and byte limits apply to waiting requests, not to starte
   expect(big.full).toBe(false);
 });
 
-test("each request gets one response, in order, for any order of admissions and completions", () => {
-  fc.assert(
-    fc.property(fc.array(fc.nat({ max: 2 }), { maxLength: 200 }), fc.infiniteStream(fc.nat()), (steps, picks) => {
-      const q = queue({ slots: 3, waitingBytes: 50 });
-      const running: { readonly frame: string; readonly slot: Slot<string> }[] = [];
-      const out: string[] = [];
-      let pushed = 0;
-      const advance = () => {
-        for (let next = q.take(); next !== null; next = q.take()) running.push(next);
-        out.push(...q.ready());
-      };
-      const answerOne = () => {
-        const [one] = running.splice((picks.next().value ?? 0) % running.length, 1);
-        if (one !== undefined) q.respond(one.slot, one.frame);
-      };
-      for (const step of steps) {
-        if (step === 0) q.push(String(pushed++));
-        else if (step === 1) for (const one of running) q.admit(one.slot);
-        else if (running.length > 0) answerOne();
-        advance();
-        expect(running.length).toBeLessThanOrEqual(3);
-      }
-      for (let left = pushed + 3; left > 0 && !q.idle; left--) {
-        if (running.length > 0) answerOne();
-        advance();
-      }
-      expect(out).toEqual(Array.from({ length: pushed }, (_, i) => String(i)));
-    }),
+test("each request gets one response, in order, for any order of admissions and completions", async () => {
+  await fc.assert(
+    fc.property(
+      fc.array(fc.nat({ max: 2 }), { maxLength: 200 }),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (steps, picks) => {
+        const q = queue({ slots: 3, waitingBytes: 50 });
+        const running: { readonly frame: string; readonly slot: Slot<string> }[] = [];
+        const out: string[] = [];
+        let pushed = 0;
+        const advance = () => {
+          for (let next = q.take(); next !== null; next = q.take()) running.push(next);
+          out.push(...q.ready());
+        };
+        const answerOne = () => {
+          const [one] = running.splice((picks.next().value ?? 0) % running.length, 1);
+          if (one !== undefined) q.respond(one.slot, one.frame);
+        };
+        for (const step of steps) {
+          if (step === 0) q.push(String(pushed++));
+          else if (step === 1) for (const one of running) q.admit(one.slot);
+          else if (running.length > 0) answerOne();
+          advance();
+          expect(running.length).toBeLessThanOrEqual(3);
+        }
+        for (let left = pushed + 3; left > 0 && !q.idle; left--) {
+          if (running.length > 0) answerOne();
+          advance();
+        }
+        expect(out).toEqual(Array.from({ length: pushed }, (_, i) => String(i)));
+      },
+    ),
     { numRuns: 200 },
   );
 });

@@ -10,7 +10,7 @@
  *  T5  a late request from an earlier epoch changes nothing
  *  T6  after a producer has initialized, earlier producers change nothing and are fenced
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { begin } from "../../../src/broker/transactions/init-producer-id.js";
 import type { EndError, ProducerOutcome } from "../../../src/broker/transactions/requests.js";
@@ -260,9 +260,9 @@ test.each([
   ["classic", [false, false, false]],
   ["with epoch bumps", [true, true, true]],
   ["of both kinds", [true, false, true]],
-] as const)("producers %s: every transaction has one outcome, which is reported to its producer", (_, rising) => {
+] as const)("producers %s: every transaction has one outcome, which is reported to its producer", async (_, rising) => {
   let told = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 20, maxLength: 120, size: "max" }), fc.boolean(), (commands, old) => {
       const model = new Model(rising);
       model.run({ do: "begin", who: 0, lost: false });

@@ -2,7 +2,7 @@
  * The table of transactional ids: compactly encoded idle entries decode unchanged, and a scan tolerates concurrent
  * changes.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   isEnding,
@@ -42,9 +42,9 @@ const transaction: fc.Arbitrary<Transaction> = fc
     partitions: isOpen({ ...one, partitions: NO_PARTITIONS }) ? new Map([["t", new Set([1])]]) : NO_PARTITIONS,
   }));
 
-test("the table returns the latest state of every transactional id", () => {
+test("the table returns the latest state of every transactional id", async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom("a", "b", "job-1", "é"), fc.option(transaction)), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const [table, model] = [new TransactionTable(), new Map<string, Transaction>()];
       for (const [id, next] of all) {
@@ -65,8 +65,8 @@ test("the table returns the latest state of every transactional id", () => {
   );
 });
 
-test("a scan visits each remaining id once, while transactions begin, end and expire", () => {
-  const sample = fc.sample(transaction, 2) as [Transaction, Transaction];
+test("a scan visits each remaining id once, while transactions begin, end and expire", async () => {
+  const sample = (await fc.sample(transaction, { numRuns: 2 })) as [Transaction, Transaction];
   const table = new TransactionTable();
   const ids = Array.from({ length: 3_000 }, (_, i) => `job-${i}`);
   for (const id of ids) table.set(id, sample[0]);

@@ -1,5 +1,5 @@
 /** Queue logic that needs no cluster. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQueue, type QueueOptions } from "../../../src/queue.js";
 import { deliveriesOf } from "../../../src/client/queue/extract-acquired-records.js";
@@ -12,7 +12,7 @@ const batch = fc.record({
   kept: fc.uniqueArray(fc.nat(SIZE - 1)).map((deltas) => deltas.sort()),
 });
 
-test("each acquired offset is acknowledged once, and no offset with a record is reported as a gap", () => {
+test("each acquired offset is acknowledged once, and no offset with a record is reported as a gap", async () => {
   const property = fc.property(fc.array(batch, { maxLength: 6 }), fc.uniqueArray(fc.nat(7 * SIZE)), (batches, some) => {
     const bytes = batches.flatMap(({ kind, kept }, i) => {
       const records = kept.map((offsetDelta) => ({ key: null, value: Buffer.of(1), timestamp: 0, offsetDelta }));
@@ -44,7 +44,7 @@ test("each acquired offset is acknowledged once, and no offset with a record is 
       if (of === undefined || of.kind === "damaged") expect(kind).toBe("unreadable");
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test.each([

@@ -1,6 +1,6 @@
 /** Which bytes the page treats as Latin-1 text. */
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { recordFields } from "../../../src/console/page/changes/record-form-fields.js";
 import { anyTextOf, textOf } from "../../../src/console/page/records/byte-format-detection.js";
@@ -46,7 +46,7 @@ function long(n: number): number[] {
   }
 }
 
-test("Avro, gzip and random bytes are not mistaken for Latin-1", () => {
+test("Avro, gzip and random bytes are not mistaken for Latin-1", async () => {
   const words = fc.lorem({ maxCount: 8 });
   const string = words.map((text) => [...long(text.length), ...Buffer.from(text)]);
   const id = fc.noBias(fc.integer({ min: 0, max: 1e7 })).map(long);
@@ -57,14 +57,14 @@ test("Avro, gzip and random bytes are not mistaken for Latin-1", () => {
     words.map((text) => gzipSync(text)),
     fc.noBias(fc.uint8Array({ minLength: 12, maxLength: 32 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(binary, (bytes) => textOf({ data: { base64: Buffer.from(bytes).toString("base64") } }) === null),
     { seed: 1, numRuns: 10_000 },
   );
 });
 
-test("a random 8-byte integer is rarely shown as text", () => {
-  const longs = fc.sample(fc.noBias(fc.uint8Array({ minLength: 8, maxLength: 8 })), { seed: 1, numRuns: 20_000 });
+test("a random 8-byte integer is rarely shown as text", async () => {
+  const longs = await fc.sample(fc.noBias(fc.uint8Array({ minLength: 8, maxLength: 8 })), { seed: 1, numRuns: 20_000 });
   const words = longs.map(shown).filter((one) => typeof one.data !== "string" && textOf(one) !== null);
   expect(words.length).toBeLessThanOrEqual(4);
 });

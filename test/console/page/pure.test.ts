@@ -1,5 +1,5 @@
 /** The page's calculations, which need no browser. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { brief, bytes, dateTime, duration } from "../../../src/console/page/kit/format.js";
 import { linePath, roundedUp } from "../../../src/console/page/kit/chart-paths.js";
@@ -13,10 +13,10 @@ test("amounts are formatted as in the CLI", () => {
 test("a timestamp that is not a valid date is shown as a number", () =>
   expect(dateTime(9e15)).toBe("9000000000000000 ms"));
 
-test("a chart's peak falls in the upper half of its scale", () => {
+test("a chart's peak falls in the upper half of its scale", async () => {
   const peaks = fc.double({ min: 1.01, max: 1e15, noNaN: true });
   const holds = (peak: number, base: number) => roundedUp(peak, base) >= peak && roundedUp(peak, base) <= 2 * peak;
-  fc.assert(fc.property(peaks, fc.constantFrom(1_000, 1_024), holds), { seed: 1, numRuns: 5_000 });
+  await fc.assert(fc.property(peaks, fc.constantFrom(1_000, 1_024), holds), { seed: 1, numRuns: 5_000 });
 });
 
 test("a line has gaps for unknown values, and a dot for an isolated value", () =>

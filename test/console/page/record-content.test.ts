@@ -1,5 +1,5 @@
 /** How the page interprets the bytes of a record. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/byte-format-detection.js";
 import { blocksOf, layOutJson } from "../../../src/console/page/records/json-pretty-print.js";
@@ -10,9 +10,9 @@ const laidOut = (text: string) =>
     ?.map((token) => token.text)
     .join("") ?? null;
 
-test("JSON is formatted like JSON.stringify output", () => {
+test("JSON is formatted like JSON.stringify output", async () => {
   const values = fc.array(fc.jsonValue({ maxDepth: 4 }));
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => void expect(laidOut(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2))),
     { seed: 1 },
   );

@@ -1,5 +1,5 @@
 /** Pretty-printing of a schema, and the diff between two schemas. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/line-diff.js";
 import { prettyLines } from "../../../src/console/page/schemas/pretty-print.js";
@@ -33,13 +33,13 @@ test("a new field adds one line, with all digits of its default, and distant lin
   ]);
 });
 
-test("pretty-printing changes only whitespace, and leaves other text unchanged", () => {
+test("pretty-printing changes only whitespace, and leaves other text unchanged", async () => {
   const isSame = (text: string) => void expect(JSON.parse(prettyLines(text).join("\n"))).toEqual(JSON.parse(text));
-  fc.assert(fc.property(fc.json(), isSame), { seed: 1, numRuns: 300 });
+  await fc.assert(fc.property(fc.json(), isSame), { seed: 1, numRuns: 300 });
   expect(prettyLines('syntax = "proto3";\r\n\r\nmessage A {}\n')).toEqual(['syntax = "proto3";', "", "message A {}"]);
 });
 
-test("a diff contains both texts, and no more changes than needed", () => {
+test("a diff contains both texts, and no more changes than needed", async () => {
   const text = fc.array(fc.constantFrom("a", "b", "c", "d"), { maxLength: 30, size: "max" });
   const holds = (before: readonly string[], after: readonly string[]) => {
     const { lines } = differenceOf(before, after);
@@ -47,7 +47,7 @@ test("a diff contains both texts, and no more changes than needed", () => {
     expect([without("added"), without("removed")]).toEqual([before, after]);
     expect(lines.filter(({ kind }) => kind === "same")).toHaveLength(commonLength(before, after));
   };
-  fc.assert(fc.property(text, text, holds), { seed: 1, numRuns: 1_000 });
+  await fc.assert(fc.property(text, text, holds), { seed: 1, numRuns: 1_000 });
 });
 
 test("huge texts are diffed exactly if they differ little, and approximately if they differ a lot", () => {

@@ -41,8 +41,8 @@ const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync,
 const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, hasWaitedForOthers: true, together: false, impact });
 
 describe("a request to stop", () => {
-  test("is granted to one node at a time unless all stop, and never if partitions or the quorum need the node", () => {
-    fc.assert(
+  test("is granted to one node at a time unless all stop, and never if partitions or the quorum need the node", async () => {
+    await fc.assert(
       fc.property(views, fc.integer({ min: 0, max: 5 }).map(nodeId), fc.boolean(), (view, id, harms) => {
         const told = decideShutdown(view, ask(id, harms ? HARM : NO_IMPACT));
         expect(told.may).toBe(told.waits.length + told.harms.length === 0);
@@ -56,8 +56,8 @@ describe("a request to stop", () => {
     );
   });
 
-  test("is granted to some node immediately if all running nodes want to stop", () => {
-    fc.assert(
+  test("is granted to some node immediately if all running nodes want to stop", async () => {
+    await fc.assert(
       fc.property(views, (view) => {
         const running = [
           ...new Set([...view.brokers.up, ...view.voters.filter((one) => one.heard).map((one) => one.id)]),
@@ -150,8 +150,8 @@ describe("the impact of a stop on partitions", () => {
     .shuffledSubarray(ids(0, 1, 2, 3), { minLength: 1, maxLength: 4 })
     .chain((replicas) => fc.record({ replicas: fc.constant(replicas), away: fc.subarray(replicas, { maxLength: 1 }) }));
 
-  test("equals a direct count of each ISR, for blocks of any size", () => {
-    fc.assert(
+  test("equals a direct count of each ISR, for blocks of any size", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.array(partition, { minLength: 1, maxLength: 6 }),

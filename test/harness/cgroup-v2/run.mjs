@@ -21,6 +21,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fail, parseArgs } from "../../bench/arguments.mjs";
+import { libraryPath } from "../library-path.mjs";
 
 const REPOSITORY = join(import.meta.dirname, "../../..");
 const MIB = 2 ** 20;
@@ -69,8 +70,8 @@ function makeDisk() {
   for (const directory of ["proc", "sys", "dev", "tmp"]) mkdirSync(join(root, directory), { recursive: true });
   copy("/bin/busybox");
   copy(join(import.meta.dirname, "init"), "init");
-  const node = run("bash", [join(REPOSITORY, ".ci/newest-node")]).trim();
-  for (const library of run("ldd", [node]).match(/\/\S+/g)) copy(library);
+  const node = process.execPath;
+  for (const library of run("ldd", [node]).match(/\/\S+/g)) copy(library, libraryPath(library));
   // The load has its own copies, because the page cache of a file is charged to the cgroup that reads it first.
   copy(node, "usr/bin/node");
   run(process.execPath, [join(checkout, "deploy/image.mjs"), join(root, "app")]);

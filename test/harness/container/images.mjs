@@ -8,7 +8,7 @@ import { REPOSITORY, sh } from "./podman.mjs";
 
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kontiki-container");
 const CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt";
-const NPM_VERSION = "11.19.1";
+const NPM_VERSION = "11.21.3";
 const arch = Object.keys(PROCESSORS).find((name) => PROCESSORS[name] === process.arch);
 
 /** Loads the image of `npm run release` as `kontiki`, but for this architecture only, and from the current build. */
@@ -31,7 +31,7 @@ export async function loadReleaseImage(work) {
 export async function loadBaseImages(work) {
   const { node } = fetchPinned({ ...readPins()[arch], debian: [] }, arch, work);
   run("npm", ["pack", "--prefer-offline", `npm@${NPM_VERSION}`], { cwd: work });
-  const builder = debian("bookworm", "--variant=apt");
+  const builder = debian("bookworm", "--variant=apt", "--include=libatomic1");
   const runtime = debian("trixie", "--variant=extract", "--include=base-files,libc6,libstdc++6");
   await sh(`
     cd '${work}'; mkdir builder; cd builder
@@ -47,7 +47,7 @@ export async function loadBaseImages(work) {
 
 /** @returns the path of a cached tar archive with a root file system */
 function debian(suite, ...options) {
-  const path = join(CACHE, `${suite}-${arch}.tar`);
+  const path = join(CACHE, `${suite}-${arch}${options.join("")}.tar`);
   if (existsSync(path)) return path;
   mkdirSync(CACHE, { recursive: true });
   run("mmdebstrap", [...options, "--format=tar", suite, `${path}.new`], {

@@ -16,10 +16,10 @@ namespaces=(unshare --net --mount --pid --fork --kill-child --mount-proc)
 [ "$(id -u)" -eq 0 ] && "${namespaces[@]}" true 2>/dev/null || skip "it needs root, and namespaces"
 have nft nftables && have ip iproute2 || skip "nft or ip is not here and cannot be installed"
 
-if [ ! -f "$cache/image-packages/done" ]; then
+if [ ! -f "$cache/image-packages/unpacked" ]; then
   rm -rf "$cache/image-packages" && mkdir -p "$cache/image-packages"
-  (cd "$cache/image-packages" && apt-get update -qq && apt-get download -qq busybox-static bash-static &&
-    for one in *.deb; do dpkg -x "$one" . || exit; done && touch done) >&2 || skip "Debian's shells cannot be fetched"
+  (cd "$cache/image-packages" && apt-get update -qq && apt-get download -qq busybox-static bash-static libatomic1 &&
+    for one in *.deb; do dpkg -x "$one" . || exit; done && touch unpacked) >&2 || skip "Debian's shells cannot be fetched"
 fi
 module="$cache/testcontainers-kafka-11.14.0"
 if [ ! -f "$module/installed" ]; then

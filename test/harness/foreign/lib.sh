@@ -94,12 +94,10 @@ find_confluent_js() {
   return 1
 }
 
-# find_platformatic: exports PLATFORMATIC, a folder that has @platformatic/kafka 2.x, and sets $node to a Node that it supports. Fails with $why.
+# find_platformatic VERSION: exports PLATFORMATIC, a directory that has that version of @platformatic/kafka. Fails with $why.
 find_platformatic() {
-  local version=2.15.0
+  local version=$1
   export PLATFORMATIC="$KONTIKI_FOREIGN_CACHE/platformatic-$version"
-  node=$(bash ../../../.ci/newest-node)
-  [ "$("$node" -p 'parseInt(process.versions.node)')" -ge 24 ] || { why="there is no Node 24 and npm has none"; return 1; }
   [ -f "$PLATFORMATIC/package-lock.json" ] && return 0
   mkdir -p "$PLATFORMATIC"
   echo '{"private":true}' >"$PLATFORMATIC/package.json"

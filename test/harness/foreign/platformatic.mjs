@@ -1,12 +1,16 @@
-/** @platformatic/kafka 2.x. One line a check. */
+/** @platformatic/kafka, from the directory in PLATFORMATIC. One line a check. */
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { checksOf, equal, numbers } from "./client-checks.mjs";
 
 const kafka = createRequire(`${process.env.PLATFORMATIC}/`)("@platformatic/kafka");
-const check = checksOf("platformatic");
+const { version } = JSON.parse(
+  readFileSync(`${process.env.PLATFORMATIC}/node_modules/@platformatic/kafka/package.json`),
+);
+const check = checksOf(`platformatic ${version}`);
 const client = { clientId: "platformatic", bootstrapBrokers: process.env.KONTIKI_BOOTSTRAP.split(",") };
 const admin = new kafka.Admin(client);
-const named = (name) => `platformatic-${name}`;
+const named = (name) => `platformatic-${version}-${name}`;
 const records = (topic, values) => values.map((value) => ({ topic, key: value, value, headers: { of: value } }));
 
 async function created(name, partitions) {

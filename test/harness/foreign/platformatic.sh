@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# @platformatic/kafka 2.x, which needs a newer Node than 20. The other tests use 1.x.
+# @platformatic/kafka: the version that the other tests use, and the last of 1.x.
 set -u
 cd "$(dirname "$0")"
 . ./lib.sh
-find_platformatic || { echo "skipped: platformatic: $why"; exit 0; }
-exec "$node" platformatic.mjs
+PLATFORMATIC=$(cd ../../.. && pwd) node platformatic.mjs || exit
+find_platformatic 1.35.0 || { echo "skipped: platformatic: $why"; exit 0; }
+exec node platformatic.mjs

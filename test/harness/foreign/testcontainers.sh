@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # kontiki/testcontainers with the real package, against a mock of Docker's API that runs the image's folder as local processes. No container engine is used.
-# testcontainers.sh VERSION: another version of the package; 12 needs Node 22.
+# testcontainers.sh VERSION: another version of the package.
 set -u
 cd "$(dirname "$0")"
 . ./lib.sh
-version="${1:-11.14.0}"
+version="${1:-12.2.4}"
 cache="$KONTIKI_FOREIGN_CACHE/testcontainers-$version"
 if [ ! -f "$cache/installed" ]; then
   rm -rf "$cache" && mkdir -p "$cache" && echo '{"private":true}' >"$cache/package.json"

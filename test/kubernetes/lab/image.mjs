@@ -17,6 +17,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { programPath } from "../programs.mjs";
+import { libraryPath } from "../../harness/library-path.mjs";
 
 const ETC = {
   passwd: "root:x:0:0::/root:/\napp:x:10001:10001::/tmp:/\n",
@@ -43,7 +44,7 @@ export function buildImage(archive, { name, entrypoint, files = {}, programs = {
     for (const directory of ["tmp", "data"]) chmodSync(join(root, directory), 0o1777);
     for (const [file, text] of Object.entries(ETC)) writeFileSync(join(root, "etc", file), text);
     for (const [to, from] of Object.entries({ ...files, ...programs })) copy(to, from);
-    for (const library of Object.values(programs).flatMap(librariesOf)) copy(library, library);
+    for (const library of Object.values(programs).flatMap(librariesOf)) copy(libraryPath(library), library);
 
     const layer = join(work, "layer.tar");
     const normalized = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--mode=a+rX"];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { crc32c, crc32cParts, crc32cTable } from "../../../src/platform/base/crc32c.js";
 
@@ -29,8 +29,8 @@ describe("crc32c", () => {
     expect(crc32c(bytes)).toBe(sum);
   });
 
-  test("both implementations agree with the definition, at every length and alignment", () => {
-    fc.assert(
+  test("both implementations agree with the definition, at every length and alignment", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(7), (bytes, skip) => {
         const view = bytes.subarray(Math.min(skip, bytes.length));
         const right = slow(view);
@@ -40,8 +40,8 @@ describe("crc32c", () => {
     );
   });
 
-  test("a checksum can be continued from a partial result of either implementation", () => {
-    fc.assert(
+  test("a checksum can be continued from a partial result of either implementation", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 5 }), (parts) => {
         expect(crc32cParts(parts)).toBe(slow(Buffer.concat(parts)));
       }),

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { backoffMs } from "../../../src/platform/base/backoff.js";
 import { bytesEqual, concatBytes, toHex } from "../../../src/platform/base/bytes.js";
 import { MinHeap } from "../../../src/platform/base/min-heap.js";
 
-test("a heap returns items in sorted order, however pushes and pops are interleaved", () => {
-  fc.assert(
+test("a heap returns items in sorted order, however pushes and pops are interleaved", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer(), { nil: "pop" as const })), (acts) => {
       const heap = new MinHeap<number>((a, b) => a < b);
       let model: number[] = [];
@@ -30,8 +30,8 @@ test("backoff rises to its limit and stays within a quarter below", () => {
   }
 });
 
-test("bytes join, compare and read as hex", () => {
-  fc.assert(
+test("bytes join, compare and read as hex", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array()), (parts) => {
       const joined = concatBytes(parts);
       expect(bytesEqual(joined, Buffer.concat(parts))).toBe(true);

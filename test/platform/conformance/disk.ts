@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
@@ -30,7 +30,7 @@ export function describeDisk(name: string, make: MakeWorldFactory): void {
         const cut = fc.record({ truncate: fc.nat(250) });
         let run = 0;
         await fc.assert(
-          fc.asyncProperty(fc.array(fc.oneof(write, write, cut), { maxLength: 12 }), async (acts) => {
+          fc.property(fc.array(fc.oneof(write, write, cut), { maxLength: 12 }), async (acts) => {
             const path = `file-${run++}`;
             const file = disk.open(path, { create: true });
             let model = new Uint8Array(0);

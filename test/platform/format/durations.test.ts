@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   durationText,
@@ -43,7 +43,7 @@ test.each([
   [750_000, "12.5 min"],
 ])("a measured %d ms is printed as %s", (ms, text) => expect(measuredDurationText(ms)).toBe(text));
 
-test("a printed duration parses back with an error of less than its last digit", () => {
+test("a printed duration parses back with an error of less than its last digit", async () => {
   const property = fc.property(anyMs, (ms) => {
     const text = durationText(ms);
     const lastDigitMs = ms >= 1_000 && ms < 10_000 ? 100 : parseDuration(text.replace(/[\d.]+/, "1"));
@@ -52,5 +52,5 @@ test("a printed duration parses back with an error of less than its last digit",
     const exact = exactDurationText(ms);
     expect(exact === null ? null : parseDuration(exact)).toBe(ms % 1_000 === 0 ? ms : null);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });

@@ -2,7 +2,7 @@
  * CLI options, cluster.yaml and the test kit share one grammar, which accepts everything that each released parser
  * accepted.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { duration, latency, longDuration } from "../../../src/cli/option-value-parsers.js";
 import { UsageError } from "../../../src/client/cluster/errors.js";
@@ -79,15 +79,15 @@ describe("input that a released parser accepted keeps its value", () => {
     ["--throttle", sizes, released.byteCount, orNull(byteCount)],
     ["retention.bytes", sizes, releasedSetting("bytes"), setting("retention.bytes")],
     ["partitions", number, released.wholeNumber, wholeNumber],
-  ])("%s", (_, texts, before, now) => {
-    const taken = fc.sample(texts, { seed: 1, numRuns: 5_000 }).filter((text) => before(text) !== null);
+  ])("%s", async (_, texts, before, now) => {
+    const taken = (await fc.sample(texts, { seed: 1, numRuns: 5_000 })).filter((text) => before(text) !== null);
     expect(taken.length).toBeGreaterThan(300);
     expect(taken.filter((text) => now(text) !== before(text) && !hasMonthsBeforeDays(text))).toEqual([]);
   });
 });
 
-test("cluster.yaml still rejects the numbers that it rejected, such as 1.000, which may mean a thousand", () => {
-  const numbers = fc.sample(number, { seed: 1, numRuns: 2_000 });
+test("cluster.yaml still rejects the numbers that it rejected, such as 1.000, which may mean a thousand", async () => {
+  const numbers = await fc.sample(number, { seed: 1, numRuns: 2_000 });
   for (const parse of [wholeNumber, setting("retention.ms"), setting("retention.bytes")])
     expect(numbers.map(parse)).toEqual(numbers.map(released.wholeNumber));
   expect(["1.000 B", "1.5 bytes", "1.5/s"].map(setting("retention.bytes"))).toEqual([null, null, null]);

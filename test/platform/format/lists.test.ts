@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { commaList, listed, numberRanges, someNames } from "../../../src/platform/format/lists.js";
 
@@ -11,11 +11,11 @@ test("a list in a sentence has 'and' before its last item, or counts the omitted
   expect([2, 3].map((most) => someNames(["a", "b", "c"], most))).toEqual(["a, b and 1 more", "a, b, c"]);
 });
 
-test("a list that is printed in full is parsed again", () => {
+test("a list that is printed in full is parsed again", async () => {
   const property = fc.property(fc.uniqueArray(fc.nat(), { minLength: 1 }), (ids) => {
     const text = someNames(ids.map(String), ids.length);
     expect(numberRanges(text)).toEqual(ids);
     expect(commaList(text)).toEqual(ids.map(String));
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { briefSizeText, exactSizeText, parseSize, sizeText } from "../../../src/platform/format/sizes.js";
 
@@ -16,7 +16,7 @@ test.each(["", "-1", "MiB", "50 miles", "1.5.2", "1,5M", "5 iB", "1e"])("%j is n
   expect(parseSize(text)).toBe(null),
 );
 
-test("a printed size parses back with an error of at most 5 percent", () => {
+test("a printed size parses back with an error of at most 5 percent", async () => {
   const anyBytes = fc.tuple(fc.nat(4_095), fc.nat(41)).map(([digits, power]) => digits * 2 ** power);
   const property = fc.property(anyBytes, (bytes) => {
     for (const text of [sizeText(bytes), briefSizeText(bytes)])
@@ -24,5 +24,5 @@ test("a printed size parses back with an error of at most 5 percent", () => {
     const exact = exactSizeText(bytes);
     expect(exact === null ? null : parseSize(exact)).toBe(bytes % 1_024 === 0 ? bytes : null);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });

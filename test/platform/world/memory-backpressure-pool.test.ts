@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Lease, MemoryPool } from "../../../src/platform/world/memory-backpressure-pool.js";
 import { MemoryShare } from "../../../src/platform/world/memory-budget.js";
@@ -31,7 +31,7 @@ test("allocations that grow in steps all finish, and at most one of them exceeds
     { maxLength: 30 },
   );
   await fc.assert(
-    fc.asyncProperty(holders, fc.infiniteStream(fc.nat()), async (wanted, draws) => {
+    fc.property(holders, fc.iterator(fc.nat(), { minLength: Infinity }), async (wanted, draws) => {
       const pool = newPool();
       const running: { lease: Lease; size: number; step: number }[] = wanted.map((one) => ({
         ...one,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { describeShare, memoryPressure } from "../../../src/broker/server/describe-memory-pressure.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
@@ -90,7 +90,7 @@ test("the maximum replica count leaves memory for new clients, even with memory 
   expect(startsAnything(budget)).toBe(true);
 });
 
-test("whatever the mix of state, a warning precedes the first rejection", () => {
+test("whatever the mix of state, a warning precedes the first rejection", async () => {
   const fills = fc.array(fc.double({ min: 0, max: 0.2, noNaN: true }), { minLength: 5, maxLength: 5 });
   const check = (others: number[], replicas: number) => {
     const memoryBudget = small();
@@ -104,7 +104,7 @@ test("whatever the mix of state, a warning precedes the first rejection", () => 
     const warnings = memoryPressure({ memoryBudget, clock: { nowMs: () => 0 } as Clock });
     expect(warnings.map(({ share }) => share)).toContain("groups");
   };
-  fc.assert(fc.property(fills, fc.integer({ min: 0, max: 13_000 }), check), { seed: 1, numRuns: 30 });
+  await fc.assert(fc.property(fills, fc.integer({ min: 0, max: 13_000 }), check), { seed: 1, numRuns: 30 });
 });
 
 test("the client that holds the most is rejected first, even if another one is growing", () => {

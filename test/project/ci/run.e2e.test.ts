@@ -42,7 +42,6 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
     "bin/node": NODE,
     "bin/prometheus": "",
     "bin/promtool": "",
-    ".ci/newest-node": "echo node",
     "test/harness/foreign/lib.sh": "have() { :; }",
     ".ci/checks/actionlint": NOTE_CALL,
     "test/harness/foreign/run.sh": `echo "foreign $*" >>"$CALLS"; ${ONE_CHECK}`,
@@ -228,23 +227,9 @@ test("--skip omits a step, and rejects an unknown one", () => {
   expect(runWith(["--skip=lnit"])).toMatchObject({ status: 2, calls: [] });
 });
 
-test.each([[[]], [["--full"]]])("--runtime %j runs all tests on the installed Node, and no static check", (more) => {
-  const scripts = {
-    ".ci/newest-node": 'echo "$PWD/other/node"',
-    "other/node": `echo "other Node" >>"$CALLS"; ${NODE}`,
-    "test/harness/released/run.sh": "node released",
-  };
-  expect(runWith(more, scripts).calls).toContain("other Node");
-  const { status, calls, kept } = runWith(["--runtime", ...more], scripts);
-  expect([status, calls.includes("other Node")]).toEqual([0, false]);
-  const tests = ["npm-test", "simulator", "slow-tests", "cluster-tests", "released-data"];
-  const steps = [...tests, "types", "format", "lint", "models", "chart", "image"];
-  expect(steps.filter((step) => kept.includes(`${step}.step`))).toEqual(tests);
-});
-
 test("the workflows call only steps and options that exist", () => {
   const words = WORKFLOWS.flatMap(fullRuns).flat();
-  expect(words).toEqual(expect.arrayContaining(["npm-test", "kubernetes", "soak", "release", "--full", "--runtime"]));
+  expect(words).toEqual(expect.arrayContaining(["npm-test", "kubernetes", "soak", "release", "--full"]));
   // Arguments are checked in order, so --help is reached only if all steps are known.
   expect(runWith([...words, "--help"])).toMatchObject({ status: 0, stderr: "" });
   expect(runWith(["lnit", "--help"]).status).toBe(2);

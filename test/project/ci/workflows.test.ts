@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { fullRuns, workflow, WORKFLOWS, workflowText } from "./workflows.js";
+import { engines } from "../../../package.json";
+import { workflow, WORKFLOWS, workflowText } from "./workflows.js";
 
 const PINNED = /^uses: (\.\/\S+|[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+)$/;
 const actions = WORKFLOWS.flatMap((name) => workflowText(name).match(/\buses:.*/g) ?? []);
@@ -20,9 +21,7 @@ test("the full checks run every night, and before a release is published", () =>
   expect(workflow("release.yml").jobs).toMatchObject({ checks: full, publish: { needs: ["build", "checks"] } });
 });
 
-test("each supported Node version has a job, and only Node 24 runs the version-independent steps", () => {
-  const versions = workflow("checks.yml").jobs["node"]?.strategy?.matrix.include?.map(({ node }) => node);
-  expect(versions).toEqual([20, 22, 24, 26]);
-  const runs = fullRuns("checks.yml").filter((words) => words.includes("--full"));
-  expect(runs.map((words) => words.includes("--runtime"))).toEqual([true, true, false, true]);
+test("every job runs on the version of Node that the package requires", () => {
+  const versions = WORKFLOWS.flatMap((name) => workflowText(name).match(/(?<=node-version: |\bnode:)\d+/g) ?? []);
+  expect([...new Set(versions)].map((major) => `>=${major}`)).toEqual([engines.node]);
 });

@@ -7,7 +7,6 @@ interface Job {
   readonly needs?: string | readonly string[];
   readonly uses?: string;
   readonly with?: { readonly full?: boolean };
-  readonly strategy?: { readonly matrix: { readonly include?: readonly { node: number; options: string }[] } };
   readonly steps?: readonly { readonly run?: string }[];
 }
 
@@ -21,17 +20,9 @@ export const WORKFLOWS = readdirSync(DIRECTORY);
 export const workflowText = (name: string) => readFileSync(join(DIRECTORY, name), "utf8");
 export const workflow = (name: string) => parse(workflowText(name)) as Workflow;
 
-/** The arguments of each call of `.ci/run` in a workflow, for each matrix entry, if the input `full` is true. */
+/** The arguments of each call of `.ci/run` in a workflow, if the input `full` is true. */
 export function fullRuns(name: string): string[][] {
-  return Object.values(workflow(name).jobs).flatMap(({ steps = [], strategy }) => {
-    const lines = steps.flatMap(({ run = "" }) => /(?<=\.ci\/run ).*/.exec(run) ?? []);
-    return (strategy?.matrix.include ?? [{ options: "" }]).flatMap(({ options }) =>
-      lines.map((line) =>
-        line
-          .replace("${{ inputs.full && '--full' || '' }}", "--full")
-          .replace("${{ matrix.options }}", options)
-          .split(" "),
-      ),
-    );
-  });
+  return Object.values(workflow(name).jobs)
+    .flatMap(({ steps = [] }) => steps.flatMap(({ run = "" }) => /(?<=\.ci\/run ).*/.exec(run) ?? []))
+    .map((line) => line.replace("${{ inputs.full && '--full' || '' }}", "--full").split(" "));
 }

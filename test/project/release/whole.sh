@@ -18,11 +18,11 @@ passes() {
   if said=$("${@:2}" 2>&1); then echo "ok: $1"; else echo "FAILED: $1"; tail -n 20 <<<"$said"; return 1; fi
 }
 
-# With another path, umask, time zone, language and Node.
+# With another path, umask, time zone and language.
 release_elsewhere() (
   umask 077
   git clone --quiet . "$work/another clone" && cd "$work/another clone" && mkdir "$work/tmp" || exit
-  PATH="$(dirname "$(bash .ci/newest-node)"):$PATH" TMPDIR="$work/tmp" TZ=Asia/Tokyo LC_ALL=tr_TR.UTF-8 NODE_ENV=production \
+  TMPDIR="$work/tmp" TZ=Asia/Tokyo LC_ALL=tr_TR.UTF-8 NODE_ENV=production \
     npm run -s release -- "$work/second"
 )
 

@@ -31,8 +31,8 @@ const newRecord: fc.Arbitrary<NewRecord> = fc.record({
 });
 const plain = (bytes: Uint8Array | null) => (bytes === null ? null : toHex(bytes));
 
-test.each(CODECS)("a batch built with %s round-trips", (codec) => {
-  fc.assert(
+test.each(CODECS)("a batch built with %s round-trips", async (codec) => {
+  await fc.assert(
     fc.property(
       fc.array(newRecord, { minLength: 1, maxLength: 20 }),
       fc.integer({ min: 0, max: 2 ** 50 }),

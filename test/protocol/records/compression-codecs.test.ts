@@ -95,8 +95,8 @@ function outcome(run: () => Uint8Array): string {
   }
 }
 
-test.each(CODECS)("%s round-trips", (codec) => {
-  fc.assert(
+test.each(CODECS)("%s round-trips", async (codec) => {
+  await fc.assert(
     fc.property(
       payload,
       (bytes) => Buffer.compare(decompress(codec, compress(codec, bytes), { maxBytes: MAX }), bytes) === 0,
@@ -108,9 +108,9 @@ test.each(CODECS)("%s round-trips", (codec) => {
 
 describe.each(Object.entries(ways))("the implementations of %s", (codec, made) => {
   const all = Object.entries(made);
-  test("decode each other's output", () => {
+  test("decode each other's output", async () => {
     expect(all.length).toBeGreaterThan(0);
-    fc.assert(
+    await fc.assert(
       fc.property(payload, (bytes) => {
         for (const [, from] of all)
           for (const [, to] of all) expect(Buffer.compare(to.decompress(from.compress(bytes), MAX), bytes)).toBe(0);
@@ -121,8 +121,8 @@ describe.each(Object.entries(ways))("the implementations of %s", (codec, made) =
       for (const [, to] of all) expect(Buffer.compare(to.decompress(from.compress(large), MAX), large)).toBe(0);
   });
 
-  test("agree on corrupt and truncated streams, and on the size limit", () => {
-    fc.assert(
+  test("agree on corrupt and truncated streams, and on the size limit", async () => {
+    await fc.assert(
       fc.property(
         payload,
         fc.nat(),

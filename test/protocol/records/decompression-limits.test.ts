@@ -107,7 +107,7 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
     },
   );
 
-  test("withDecompressed matches decompress, even for concatenated, corrupt and oversized streams", () => {
+  test("withDecompressed matches decompress, even for concatenated, corrupt and oversized streams", async () => {
     const outcome = (read: () => Uint8Array) => {
       try {
         return Buffer.from(read()).toString("base64");
@@ -129,7 +129,7 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
       const lent = outcome(() => withDecompressed(codec, packed, maxBytes, (plain) => Buffer.from(plain)));
       expect(lent).toBe(outcome(() => decompress(codec, packed, { maxBytes })));
     });
-    fc.assert(property, { numRuns: 100, seed: 1 });
+    await fc.assert(property, { numRuns: 100, seed: 1 });
   });
 });
 

@@ -176,9 +176,9 @@ describe("batch framing", () => {
     batch.writeInt32BE(length, 8);
     expect(error(batch.subarray(0, Math.max(61, Math.min(batch.length, 12 + length))))).toBe(wanted);
   });
-  test("any flipped bit in the checksum or after it is CORRUPT_MESSAGE", () => {
+  test("any flipped bit in the checksum or after it is CORRUPT_MESSAGE", async () => {
     const batch = three();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 17 * 8, max: batch.length * 8 - 1 }), (bit) => {
         const copy = Buffer.from(batch);
         copy[bit >> 3] = (copy[bit >> 3] ?? 0) ^ (1 << (bit & 7));
@@ -188,9 +188,9 @@ describe("batch framing", () => {
       { numRuns: 300 },
     );
   });
-  test("no input makes validation throw, and every accepted batch is well formed", () => {
+  test("no input makes validation throw, and every accepted batch is well formed", async () => {
     const seeds = CODECS.map((codec) => three({ codec, producer: PRODUCER }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...seeds),
         fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 6 }),

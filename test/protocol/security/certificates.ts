@@ -100,7 +100,7 @@ export function pkcs12(
 
 type Attributes = readonly (readonly [type: string, value: string])[];
 
-function keyPair(type: Wanted["key"]): crypto.KeyPairKeyObjectResult {
+function keyPair(type: Wanted["key"]): Record<"publicKey" | "privateKey", crypto.KeyObject> {
   return type === "ec"
     ? crypto.generateKeyPairSync("ec", { namedCurve: "P-256" })
     : crypto.generateKeyPairSync("rsa", { modulusLength: type === "rsa" ? 2048 : type === "rsa-768" ? 768 : 512 });

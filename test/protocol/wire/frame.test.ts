@@ -1,5 +1,5 @@
 /** Frames and headers, against Kafka's vectors and by rule. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { APIS } from "../../../src/protocol/wire/supported-apis.js";
@@ -166,8 +166,8 @@ describe("the splitter", () => {
     return Buffer.concat([head, body]);
   };
 
-  test("yields the same frames however the input is chunked", () => {
-    fc.assert(
+  test("yields the same frames however the input is chunked", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 20 }),
@@ -247,16 +247,16 @@ test.each([
   expect([...splitter.push(sent)].map((frame) => pool.lent(frame))).toEqual([isPooled]);
 });
 
-test("pooled frames keep their content until released, regardless of earlier releases", () => {
+test("pooled frames keep their content until released, regardless of earlier releases", async () => {
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 16_000, max: 300_000 })), {
     minLength: 1,
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       sizes,
       fc.integer({ min: 100, max: 70_000 }),
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
       (lengths, chunk, gives) => {
         const pool = new BufferPool({ keepMaxBytes: 1 << 20, largestBytes: 1 << 18 });
         const splitter = new FrameSplitter(1 << 20, pool);

@@ -2,7 +2,7 @@
  * Malformed input (truncated, mutated, or with excessive lengths) yields a ProtocolError or a value, at a cost
  * proportional to the input size.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { NO_UUID } from "../../../src/platform/base/branded-id-types.js";
 import { APIS } from "../../../src/protocol/wire/supported-apis.js";
@@ -85,7 +85,7 @@ describe.each(sides)("$name", ({ folder, message }) => {
       );
   });
 
-  test("mutated bytes yield a ProtocolError or a value that is not much larger than the input", () => {
+  test("mutated bytes yield a ProtocolError or a value that is not much larger than the input", async () => {
     const bend = fc.record({
       vector: fc.nat(),
       at: fc.nat(),
@@ -93,7 +93,7 @@ describe.each(sides)("$name", ({ folder, message }) => {
       also: fc.nat(),
       count: fc.integer({ min: 1, max: 5 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(bend, ({ vector, at, to, also, count }) => {
         const { version, bytes } = vectors[vector % vectors.length] ?? expect.fail("there are vectors");
         const bent = Buffer.from(bytes);

@@ -1,5 +1,5 @@
 /** Killing, freezing and isolating the brokers of a test cluster, and moving leaders. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { client, cluster, consumerOf, leaderOf, producerOf, until, valuesOf } from "./stage.js";
 
@@ -151,7 +151,7 @@ test("after any broker faults, heal() restores every replica and every acknowled
   const calls = ["kill", "stop", "start", "freeze", "resume", "cutOffFrom", "reconnect", "advance"] as const;
   const steps = fc.array(fc.tuple(fc.constantFrom(...calls), fc.integer({ min: 1, max: 3 })), { maxLength: 8 });
   const written: string[] = [];
-  const holds = fc.asyncProperty(steps, async (some) => {
+  const holds = fc.property(steps, async (some) => {
     written.push(String(written.length));
     await send(written.slice(-1));
     for (const [call, id] of some) {

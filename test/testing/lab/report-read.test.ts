@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { reportPage } from "../../../src/testing/lab/compare/report/html-page.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
@@ -60,22 +60,22 @@ test.each([
   expect(readResults(file)).toEqual({ wrong });
 });
 
-test("a file truncated at any point is rejected, never partly read", () => {
-  fc.assert(
+test("a file truncated at any point is rejected, never partly read", async () => {
+  await fc.assert(
     fc.property(fc.nat(text.trimEnd().length - 1), (length) => {
       expect(readResults(text.slice(0, length))).toHaveProperty("wrong");
     }),
   );
 });
 
-test("any replacement for a field is either rejected or can be rendered", () => {
+test("any replacement for a field is either rejected or can be rendered", async () => {
   const paths = allPaths(JSON.parse(text) as unknown).filter((_, i) => i % 7 === 0);
   const others = fc.oneof(
     fc.constantFrom(null, -1, 1e308, "", "<script>", true, [], {}, [null]),
     fc.double(),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...paths), others, (path, other) => {
       const value = JSON.parse(text) as unknown;
       put(value, path, other);

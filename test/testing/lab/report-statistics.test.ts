@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import {
@@ -41,17 +41,17 @@ test("variants measured in different repetitions are compared using the variance
 });
 
 describe("for any measurements,", () => {
-  test("a series compared with itself shows no difference", () => {
-    fc.assert(
+  test("a series compared with itself shows no difference", async () => {
+    await fc.assert(
       fc.property(values({ minLength: 2, maxLength: 12 }), (all) => {
         expect(compare(samples(...all), samples(...all), [])).toMatchObject({ outcome: "alike" });
       }),
     );
   });
 
-  test("a tenfold difference is significant if rounds vary by up to a quarter", () => {
+  test("a tenfold difference is significant if rounds vary by up to a quarter", async () => {
     const near = fc.array(fc.double({ min: 0.8, max: 1.25, noNaN: true }), { minLength: 6, maxLength: 24 });
-    fc.assert(
+    await fc.assert(
       fc.property(near, (factors) => {
         const half = Math.floor(factors.length / 2);
         const first = samples(...factors.slice(0, half).map((one) => one * 50));
@@ -62,8 +62,8 @@ describe("for any measurements,", () => {
     );
   });
 
-  test("a single round leaves the comparison open", () => {
-    fc.assert(
+  test("a single round leaves the comparison open", async () => {
+    await fc.assert(
       fc.property(
         fc.double({ min: 0, max: 1e9, noNaN: true }),
         fc.double({ min: 0, max: 1e9, noNaN: true }),
@@ -74,7 +74,7 @@ describe("for any measurements,", () => {
     );
   });
 
-  test("the result is exactly the same for any order of rounds", () => {
+  test("the result is exactly the same for any order of rounds", async () => {
     const pairs = fc.array(
       fc.tuple(fc.double({ min: 1, max: 1e4, noNaN: true }), fc.double({ min: 1, max: 1e4, noNaN: true })),
       {
@@ -85,7 +85,7 @@ describe("for any measurements,", () => {
     const both = pairs.chain((all) => fc.tuple(fc.constant(all), fc.shuffledSubarray(all, { minLength: all.length })));
     const compared = (all: readonly (readonly [number, number])[]) =>
       compare(samples(...all.map(([a]) => a)), samples(...all.map(([, b]) => b)), []);
-    fc.assert(
+    await fc.assert(
       fc.property(both, ([all, shuffled]) => {
         expect(compared(shuffled)).toEqual(compared(all));
       }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Measurement, Results } from "../../../src/testing/lab/compare/benchmark-result-types.js";
 import { rowsOf, summarize, type Summary } from "../../../src/testing/lab/compare/summarize-measurements.js";
@@ -46,9 +46,9 @@ test("a summary row has each cluster variant's median and range, and compares it
   ]);
 });
 
-test("a ratio is the quotient of the medians, and its direction agrees with the result", () => {
+test("a ratio is the quotient of the medians, and its direction agrees with the result", async () => {
   const rounds = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(rounds, rounds, (raft, zookeeper) => {
       const [row] = summaryOf(measured("raft", raft), measured("zookeeper", zookeeper)).rows;
       const [{ ratio = null, result: verdict = "open" } = {}] = row?.versus ?? [];
@@ -114,9 +114,9 @@ describe("ranges that do not overlap", () => {
     expect(inRounds(2)).toMatchObject({ result: "open", rounds: 2 });
   });
 
-  test("a tie is reported only if the displayed ranges overlap", () => {
+  test("a tie is reported only if the displayed ranges overlap", async () => {
     const rounds = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(rounds, rounds, rounds, (raft, zookeeper, again) => {
         const { rows } = summaryOf(
           measured("raft", raft),

@@ -1,5 +1,5 @@
 /** Virtual time: order, busy and frozen threads, drift and jumps. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { EventQueue } from "../../../src/testing/sim-host/event-queue.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
@@ -12,8 +12,8 @@ function one(seed = 1) {
   return { sim, machine, process, world: process.world({ role: "broker" }) };
 }
 
-test("events are dequeued by time and then by scheduling order, regardless of other operations", () => {
-  fc.assert(
+test("events are dequeued by time and then by scheduling order, regardless of other operations", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.option(fc.integer({ min: 0, max: 20 }), { nil: "pop" as const }), { maxLength: 200 }),
       (acts) => {
@@ -141,7 +141,7 @@ describe("threads", () => {
 describe("clocks", () => {
   test("no timer fires early by its own clock, however the drift changes", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ delayMs: fc.double({ min: 0, max: 5000, noNaN: true }), atMs: fc.nat(5000) }), {
           maxLength: 20,
         }),

@@ -1,5 +1,5 @@
 /** The state of a simulated disk after crashes, and its faults. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { writeFileAtomically } from "../../../src/platform/world/atomic-file.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
@@ -45,7 +45,7 @@ describe("a power loss", () => {
   test("keeps synced data, and leaves each unsynced page old, new or torn at a sector boundary", async () => {
     const ends = new Set<string>();
     await fc.assert(
-      fc.asyncProperty(fc.nat(1e6), fc.array(act, { minLength: 1, maxLength: 14 }), async (seed, acts) => {
+      fc.property(fc.nat(1e6), fc.array(act, { minLength: 1, maxLength: 14 }), async (seed, acts) => {
         const { sim, machine, start } = made(seed);
         const world = start();
         const file = world.disk.open("f", { create: true });

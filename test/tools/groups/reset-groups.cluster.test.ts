@@ -2,7 +2,7 @@
  * `kontiki groups reset` and `delete`: changes are previewed, applied only while the group has no members, and can be
  * undone.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/in-process-cluster.js";
@@ -207,7 +207,7 @@ test("one unknown name among several prevents the deletion of all of them", asyn
   expect(await names()).toEqual([]);
 });
 
-test("a reset always yields an offset between the partition's start and end offsets", () => {
+test("a reset always yields an offset between the partition's start and end offsets", async () => {
   const bounds = fc.tuple(fc.nat(100), fc.nat(100), fc.nat(100)).map(([start, more, since]) => ({
     start,
     end: start + more,
@@ -218,7 +218,7 @@ test("a reset always yields an offset between the partition's start and end offs
     fc.record({ offset: fc.nat(300) }),
     fc.record({ shift: fc.integer({ min: -300, max: 300 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bounds, goal, fc.nat(300), (one, to, before) => {
       const after = resetOffset(to, one, before);
       expect(after).toBeGreaterThanOrEqual(one.start);

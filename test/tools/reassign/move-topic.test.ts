@@ -1,13 +1,13 @@
 /** Where `kontiki topics move` puts replicas. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
 import { aimedAt } from "../../../src/tools/common/suggested-commands.js";
 import { blockedText } from "../../../src/tools/reassign/reassign.js";
 
-test("brokers keep their existing replicas, and all get about as many replicas and leaders", () => {
+test("brokers keep their existing replicas, and all get about as many replicas and leaders", async () => {
   const brokers = fc.uniqueArray(fc.integer({ min: 0, max: 8 }), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(brokers, fc.array(brokers, { minLength: 1, maxLength: 30 }), fc.nat(5), (to, now, more) => {
       const replicas = 1 + (more % to.length);
       const targets = targetsOf(now, to, replicas);

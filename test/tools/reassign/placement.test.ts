@@ -1,5 +1,5 @@
 /** Where replicas go when brokers are drained or added. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   MAX_DISK_USAGE,
@@ -47,8 +47,8 @@ const counts = (held: readonly PlacedPartition[], rooms: readonly CandidateBroke
 const racks = (rooms: readonly CandidateBroker[], replicas: readonly number[]) =>
   new Set(replicas.map((id) => rooms.find((one) => one.id === id)?.rack)).size;
 
-test("a drain moves all replicas off the leaving brokers and no others, and keeps replication factors and racks", () => {
-  fc.assert(
+test("a drain moves all replicas off the leaving brokers and no others, and keeps replication factors and racks", async () => {
+  await fc.assert(
     fc.property(clusters, ({ rooms, held }) => {
       const leaving = new Set([3, 4, 5]);
       const left = rooms.filter(({ id }) => !leaving.has(id));
@@ -121,8 +121,8 @@ test("disks of different sizes are filled according to their capacity", () => {
     );
 });
 
-test("new brokers get their share, of empty partitions with the fewest possible moves", () => {
-  fc.assert(
+test("new brokers get their share, of empty partitions with the fewest possible moves", async () => {
+  await fc.assert(
     fc.property(clusters, ({ rooms, held: sized }) => {
       const held = sized.map((one) => ({ ...one, bytes: 0 }));
       const plain = rooms.map((one) => ({ ...one, rack: null }));

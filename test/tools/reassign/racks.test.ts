@@ -1,5 +1,5 @@
 /** Rack spread in the planners and in `kontiki status`, checked independently of the metric that they share. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RackSpread } from "../../../src/platform/base/rack-spread.js";
 import { quorumRack, rackNameNotes, sharedRacks } from "../../../src/tools/cluster/rack-spread.js";
@@ -69,8 +69,8 @@ const clusters = fc
     }),
   );
 
-test("balancing repairs what status reports, worsens no partition, and moves nothing the second time", () => {
-  fc.assert(
+test("balancing repairs what status reports, worsens no partition, and moves nothing the second time", async () => {
+  await fc.assert(
     fc.property(clusters, ({ racks, down, lists }) => {
       const [brokers, held] = [brokersIn(racks), partitionsOn(lists)];
       const up = brokers.filter(({ id }) => !down.includes(id));

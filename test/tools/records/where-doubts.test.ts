@@ -1,5 +1,5 @@
 /** A filter gives the right answer, or says what it could not evaluate or had to guess. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
@@ -53,10 +53,10 @@ test("binary integers match as keys, values and headers, even if they are valid 
   const tricky = ["rome", '"ab"', "[12]", "{  }", "abcdefgh"].map((text) =>
     BigInt(`0x${Buffer.from(text).toString("hex")}`),
   );
-  const random = [32n, 64n].flatMap((bits) =>
+  const samples = [32n, 64n].map((bits) =>
     fc.sample(fc.bigInt(-(2n ** (bits - 1n)), 2n ** (bits - 1n) - 1n), { seed: 1, numRuns: 150 }),
   );
-  for (const n of [20_000_001n, ...tricky, ...random]) {
+  for (const n of [20_000_001n, ...tricky, ...(await Promise.all(samples)).flat()]) {
     const text = `key == ${n} && value >= ${n} && headers.h in [${n}] && int(key) == ${n}`;
     expect((await run(text, [int(n), long(n)])).offsets, text).toEqual([0, 1]);
   }

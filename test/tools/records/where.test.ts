@@ -1,5 +1,5 @@
 /** The filter expressions of `kontiki consume --where` and the console. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
@@ -67,11 +67,11 @@ test.each([
   expect([matches(text), matches(`!(${text})`)]).toEqual([true, false]);
 });
 
-test("64-bit numbers compare exactly, even if they are strings", () => {
+test("64-bit numbers compare exactly, even if they are strings", async () => {
   const property = fc.property(fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n), fc.constantFrom("", '"'), (n, quote) =>
     matches(`value.n in [${n}] && value.n != ${n - 1n} && value.n < ${n + 1n}`, `{"n":${quote}${n}${quote}}`),
   );
-  expect(fc.check(property, { seed: 1 }).counterexample).toBeNull();
+  await expect(fc.assert(property, { seed: 1 })).resolves.toBeUndefined();
 });
 
 test("text, tombstones and JSON with a byte order mark can be matched", () => {

@@ -3,11 +3,11 @@
  * directory such as `aux.events-0` as a device, and reject paths over 260 characters, so Node passes every path in the
  * extended form (`\\?\C:\...`), which has neither limit.
  */
-import type { PlatformPath } from "node:path";
+import type { posix } from "node:path";
 
 export interface DiskRoot {
   /** `node:path`, or the rules of another system. */
-  readonly rules: PlatformPath;
+  readonly rules: typeof posix;
   /** An absolute path under `rules`. */
   readonly directory: string;
 }

@@ -33,7 +33,7 @@ export function uptimeMs(): number {
 }
 
 /** The absolute path of an argument or of a file URL, where a Windows drive has a slash in front. */
-export function absolutePath(given: string, rules: path.PlatformPath = path): string {
+export function absolutePath(given: string, rules: typeof path.posix = path): string {
   return rules.resolve(rules.sep === "/" ? given : given.replace(/^\/(?=[a-z]:)/i, ""));
 }
 

@@ -11,7 +11,7 @@ const FIXED: readonly (readonly [major: number, minor: number, patch: number])[]
 ];
 
 /** The version in README and in the container image. */
-export const RECOMMENDED = "24.22.3";
+export const RECOMMENDED = "26.15.1";
 
 /**
  * @param version as `process.version` has it

@@ -142,7 +142,7 @@ export function threadSide(transferOf?: (value: unknown) => readonly ArrayBuffer
       const handler = handlers.get(question);
       if (handler === undefined) throw new Error(`no handler for ${question}`);
       const value = await handler(argument);
-      port.postMessage({ kind: "answer", id, value } satisfies FromThread, transferOf?.(value));
+      port.postMessage({ kind: "answer", id, value } satisfies FromThread, [...(transferOf?.(value) ?? [])]);
     } catch (error) {
       send({ kind: "no-answer", id, error: errorFacts(error) });
     }

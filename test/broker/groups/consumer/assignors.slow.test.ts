@@ -2,7 +2,7 @@
  * Assignor properties: every partition has one owner that subscribes to its topic, the load is balanced, and few
  * partitions move.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Assignor, AssignorInput } from "../../../../src/broker/groups/consumer/assignors/assignor.js";
@@ -71,8 +71,8 @@ describe.each<[string, Assignor]>([
   ["uniform", uniform],
   ["range", range],
 ])("%s", (_, assignor) => {
-  test("assigns each partition to one subscriber, for any previous assignment", () => {
-    fc.assert(
+  test("assigns each partition to one subscriber, for any previous assignment", async () => {
+    await fc.assert(
       fc.property(anyWants, anyWants, (first, second) => {
         const before = assignor(input(first));
         checkTargets(first, before);
@@ -82,8 +82,8 @@ describe.each<[string, Assignor]>([
     );
   });
 
-  test("keeps the assignment if nothing changes", () => {
-    fc.assert(
+  test("keeps the assignment if nothing changes", async () => {
+    await fc.assert(
       fc.property(anyWants, (herd) => {
         const before = assignor(input(herd));
         const after = assignor(input(herd, before));
@@ -95,8 +95,8 @@ describe.each<[string, Assignor]>([
 });
 
 describe("uniform", () => {
-  test("balances members to within one partition, with minimal movement", () => {
-    fc.assert(
+  test("balances members to within one partition, with minimal movement", async () => {
+    await fc.assert(
       fc.property(sameWants, sameWants, (first, second) => {
         const before = uniform(input(first));
         const after = uniform(input(second, before));
@@ -120,8 +120,8 @@ describe("uniform", () => {
     );
   });
 
-  test("with different subscriptions, no partition could move to improve the balance", () => {
-    fc.assert(
+  test("with different subscriptions, no partition could move to improve the balance", async () => {
+    await fc.assert(
       fc.property(anyWants, anyWants, (first, second) => {
         const targets = uniform(input(second, uniform(input(first))));
         const size = (id: string) => names(targets, id).length;

@@ -5,7 +5,7 @@
  *  G2  epochs never decrease
  *  G5  eventually every partition has an owner, and the assignment is balanced
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { HeartbeatResponse, Heartbeat } from "../../../../src/broker/groups/consumer/heartbeat.js";
 import { Client, Rules, RULES } from "./herd.js";
@@ -149,9 +149,9 @@ class Herd {
   }
 }
 
-test("no partition has two owners, and each has one in the end", () => {
+test("no partition has two owners, and each has one in the end", async () => {
   let owned = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 250, size: "max" }),
       fc.constantFrom(0, 1_000, 10_000),

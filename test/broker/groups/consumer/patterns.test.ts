@@ -1,6 +1,6 @@
 /** Regular expressions in RE2 syntax, matched against topic names. */
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { resolvePatterns } from "../../../../src/broker/groups/consumer/patterns/resolve.js";
 import { Matcher } from "../../../../src/broker/groups/consumer/patterns/matcher.js";
@@ -80,7 +80,7 @@ describe("a pattern above the size limits is rejected quickly", () => {
   });
 });
 
-test("matching agrees with JavaScript's backtracking engine", () => {
+test("matching agrees with JavaScript's backtracking engine", async () => {
   const atom = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\w", "(?:ab)", "(?:a|b.)", "(?:a|)", "\\b", "$");
   const part = fc.tuple(atom, fc.constantFrom("", "", "*", "+", "?", "{2}", "{1,2}", "*?"));
   const pattern = fc
@@ -91,7 +91,7 @@ test("matching agrees with JavaScript's backtracking engine", () => {
         .join("|"),
     );
   const name = fc.array(fc.constantFrom("a", "b", "-"), { maxLength: 7 }).map((characters) => characters.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.array(name, { minLength: 5, maxLength: 5 }), (text, names) => {
       const matcher = new Matcher(text);
       const native = new RegExp(`^(?:${text})$`);
@@ -101,9 +101,9 @@ test("matching agrees with JavaScript's backtracking engine", () => {
   );
 });
 
-test("any text is either parsed or rejected as a pattern", () => {
+test("any text is either parsed or rejected as a pattern", async () => {
   const piece = fc.constantFrom(..."()[]{}|*+?^$.\\-:,123abPQEpx<>=!i ");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
       try {
         new Matcher(pieces.join("")).matches("abc");

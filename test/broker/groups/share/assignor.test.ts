@@ -1,5 +1,5 @@
 /** The "simple" assignor, tested on random groups that change. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { Partitions } from "../../../../src/broker/groups/consumer/partition-sets.js";
@@ -33,7 +33,7 @@ function expectBalanced(lists: readonly (readonly string[])[], partitions: reado
 const counts = fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 3 });
 const RUNS = { seed: 32, numRuns: 150 };
 
-test("with equal subscriptions, partitions per member and members per partition are balanced from any prior assignment", () => {
+test("with equal subscriptions, partitions per member and members per partition are balanced from any prior assignment", async () => {
   const step = fc.record({ ids: fc.subarray(idsOf(24), { minLength: 1 }), counts });
   const property = fc.property(fc.array(step, { minLength: 1, maxLength: 4 }), (steps) => {
     let targets: Targets = new Map();
@@ -44,10 +44,10 @@ test("with equal subscriptions, partitions per member and members per partition 
       expect(assign(ids.toReversed(), topics, targets)).toEqual(targets);
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("when a member joins or leaves, and no partition is shared, only that member's partitions move", () => {
+test("when a member joins or leaves, and no partition is shared, only that member's partitions move", async () => {
   const property = fc.property(counts, fc.integer({ min: 1, max: 20 }), fc.nat(), (some, size, pick) => {
     const topics = topicsOf(some);
     const ids = idsOf(Math.min(size, listOf(topics).length - 1) + 1);
@@ -59,7 +59,7 @@ test("when a member joins or leaves, and no partition is shared, only that membe
       expect(listOf(fewer.get(id))).toEqual(expect.arrayContaining(listOf(joined.get(id))));
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("while members keep joining, each of the others keeps one of its partitions at least", () => {
@@ -74,7 +74,7 @@ test("while members keep joining, each of the others keeps one of its partitions
   }
 });
 
-test("with different subscriptions, each topic is spread over its subscribers only", () => {
+test("with different subscriptions, each topic is spread over its subscribers only", async () => {
   const subscriptions = fc.array(fc.subarray([0, 1, 2]), { minLength: 1, maxLength: 10 });
   const property = fc.property(counts, subscriptions, (some, wanted) => {
     const topics = topicsOf(some);
@@ -90,5 +90,5 @@ test("with different subscriptions, each topic is spread over its subscribers on
     const again = members.map((member) => ({ ...member, before: targets.get(member.id) ?? new Map() }));
     expect(assignSimple(again, topics)).toEqual(targets);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

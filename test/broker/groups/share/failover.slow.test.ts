@@ -5,7 +5,7 @@
  *  - When the faults end, every subscribed partition is assigned, and a new coordinator loads the same group.
  *  - A deleted group leaves no state.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { alter, deleteGroup, deleteOffsets, describeGroup, keyOf, Member, now, settle, started } from "./member.js";
 
@@ -23,7 +23,7 @@ const SUBSCRIPTIONS = [["t"], ["u"], ["t", "u"]];
 
 test("assigned partitions keep their state through any faults, and the group recovers", async () => {
   let checked = 0;
-  const property = fc.asyncProperty(fc.array(command, { minLength: 30, maxLength: 60 }), async (commands) => {
+  const property = fc.property(fc.array(command, { minLength: 30, maxLength: 60 }), async (commands) => {
     const sim = await started();
     const { partition, persister } = sim;
     const members = ["a", "b", "c"].map((id) => new Member(sim, id));

@@ -1,5 +1,5 @@
 /** Members join, leave, freeze and lose messages, while coordinators fail over and the log rejects writes. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keysOf, StreamsSim, Thread, type Said } from "./sim.js";
 
@@ -68,7 +68,7 @@ function sorted(group: Awaited<ReturnType<StreamsSim["describe"]>>) {
 
 test("no task is active twice, or twice in a process, and in the end every member has its target", async () => {
   const step = fc.tuple(fc.constantFrom(...ACTS), fc.nat(IDS.length - 1), fc.nat(2));
-  const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
     const sim = await StreamsSim.started({ "group.streams.num.standby.replicas": 1 });
     const herd = new Herd(sim);
     for (const name of ["t", "store"]) sim.putTopic(name, 6);

@@ -2,7 +2,7 @@
  * The streams group assignor: every task is active once, the load is balanced, few tasks move, and no process has a
  * task twice.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { assignSticky, type AssignorInput } from "../../../../src/broker/groups/streams/sticky-assignor.js";
 import {
@@ -48,12 +48,12 @@ const application: fc.Arbitrary<Application> = fc.record({
 });
 
 /** Runs `check` on the last of several random assignments, each computed from the previous assignment. */
-function always(check: (now: Application, targets: Targets, before: Targets) => void): void {
+async function always(check: (now: Application, targets: Targets, before: Targets) => void): Promise<void> {
   const property = fc.property(fc.array(application, { maxLength: 2 }), application, (earlier, now) => {
     const before = earlier.reduce<Targets>((targets, one) => assign(one, targets), new Map());
     check(now, assign(now, before), before);
   });
-  fc.assert(property, { seed: 1071, numRuns: 200 });
+  await fc.assert(property, { seed: 1071, numRuns: 200 });
 }
 
 describe("for any previous assignment", () => {

@@ -14,6 +14,7 @@ import { dirname, join } from "node:path";
 import { CONFIG, writeRoot } from "../../../../deploy/image-root.mjs";
 import { recordOutput } from "../../../node-logs.mjs";
 import { until } from "../../../wait.mjs";
+import { libraryPath } from "../../library-path.mjs";
 
 export const HOST_ADDRESS = "198.51.100.1";
 export const BESIDE = ["nsenter", "--net=/run/netns/beside"];
@@ -63,7 +64,8 @@ export class Engine {
     // In place of the base image: only the libraries of Node.
     const libraries = shell('ldd "$1"', process.execPath).match(/\/\S+/g);
     const realTime = join(dirname(libraries.find((path) => path.includes("/libc.so"))), "librt.so.1");
-    for (const path of [...libraries, realTime]) fs.cpSync(path, join(this.image, path), { dereference: true });
+    for (const path of [...libraries, realTime])
+      fs.cpSync(path, join(this.image, libraryPath(path)), { dereference: true });
     fs.cpSync(process.execPath, join(this.image, "usr/bin/node"));
     for (const folder of ["proc", "dev", "usr/sbin"]) fs.mkdirSync(join(this.image, folder), { recursive: true });
     for (const file of [".dockerenv", "etc/hosts"]) fs.writeFileSync(join(this.image, file), "");

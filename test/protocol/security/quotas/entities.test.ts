@@ -1,5 +1,5 @@
 /** For any workload, a client that honors its throttle times stays within its quota and is not throttled needlessly. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { plainAddress } from "../../../../src/protocol/security/quotas/normalize-ip-address.js";
 import { entityKey, matchQuota, type QuotaEntity } from "../../../../src/protocol/security/quotas/entities.js";
@@ -27,8 +27,8 @@ const anyShares = fc.array(
   },
 );
 
-test("a client that honors throttle times gets at most its quota plus one window's allowance", () => {
-  fc.assert(
+test("a client that honors throttle times gets at most its quota plus one window's allowance", async () => {
+  await fc.assert(
     fc.property(anyWindow, anyShares, fc.integer({ min: 1, max: 10_000 }), (window, steps, limit) => {
       const rate = new Rate(window);
       const worth = (ms: number) => (limit * ms) / 1_000;
@@ -46,8 +46,8 @@ test("a client that honors throttle times gets at most its quota plus one window
   );
 });
 
-test("a client below its quota is never throttled", () => {
-  fc.assert(
+test("a client below its quota is never throttled", async () => {
+  await fc.assert(
     fc.property(
       anyWindow,
       fc.integer({ min: 1, max: 1_000 }),
@@ -65,8 +65,8 @@ test("a client below its quota is never throttled", () => {
   );
 });
 
-test("a token bucket enforces its rate, and is no longer overdrawn after the throttle time", () => {
-  fc.assert(
+test("a token bucket enforces its rate, and is no longer overdrawn after the throttle time", async () => {
+  await fc.assert(
     fc.property(anyWindow, anySteps, fc.integer({ min: 1, max: 100 }), (window, steps, limit) => {
       const bucket = new TokenBucket(window);
       let [nowMs, taken] = [7, 0];
@@ -86,14 +86,14 @@ test("a token bucket enforces its rate, and is no longer overdrawn after the thr
   );
 });
 
-test("entity keys are unique, and the matched entity applies to the client", () => {
+test("entity keys are unique, and the matched entity applies to the client", async () => {
   const anyName = fc.oneof(fc.string(), fc.constantFrom("", "0", "null", "[", '","', "__proto__"));
   const anyPart = fc.oneof(fc.constant(undefined), fc.constant(null), anyName);
   const anyEntity = fc.record({ user: anyPart, client: anyPart }).map(({ user, client }): QuotaEntity => ({
     ...(user === undefined ? {} : { user }),
     ...(client === undefined ? {} : { client }),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyEntity, { maxLength: 8 }), anyName, anyName, (entities, user, client) => {
       const limits = new Map(entities.map((entity, i) => [entityKey(entity), i]));
       expect(limits.size).toBe(

@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { framed, produce, rig } from "./rig.js";
 
 describe("without a matching fault", () => {
-  test("the broker receives the client's bytes unchanged, however they are chunked", () => {
+  test("the broker receives the client's bytes unchanged, however they are chunked", async () => {
     const request = rig().line.prepare("Produce", 9, produce()).frame;
     const piece = fc.oneof(fc.constant(request), fc.uint8Array({ minLength: 1 }).map(framed), fc.uint8Array());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), fc.integer({ min: 1, max: 99 }), (pieces, step) => {
         const { line } = rig();
         const bytes = Buffer.concat(pieces);

@@ -2,7 +2,7 @@
  * Range assignment: members that read the same lists compute the same assignment, which covers each partition exactly
  * once.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { rangesOf } from "../../../../src/testing/lab/old-consumer/ownership-history.js";
 
@@ -18,8 +18,8 @@ test("ranges are contiguous, and the first ones are longer by one", () => {
   expect(rangesOf(numbers(2), 0)).toEqual([]);
 });
 
-test("for any group and list order, each partition is assigned exactly once", () => {
-  fc.assert(
+test("for any group and list order, each partition is assigned exactly once", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 64 }), (members, partitions) => {
       const ranges = rangesOf(numbers(partitions), members);
       expect(ranges.flat()).toEqual(numbers(partitions));
