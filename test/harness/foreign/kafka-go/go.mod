@@ -1,6 +1,6 @@
 module kafka-go-tests
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/klauspost/compress v1.15.9 // indirect
