@@ -114,7 +114,7 @@ test.each([
 });
 
 test("only tests listed in skips.mjs may be skipped, and no more often than listed", () => {
-  const listed = testFile("e2e/clients.e2e.test.ts", 1, "skipped", "by zookeeper a consumer killed with kill -9");
+  const listed = testFile("e2e/clients.e2e.test.ts", 1, "skipped", "by zookeeper a consumer restarted after kill -9");
   expect(run({}, listed)).toMatchObject({ status: 0, last: "34 passed, 0 failed, 1 skipped" });
   for (const another of [listed, testFile("e2e/clients.e2e.test.ts", 1, "skipped")]) {
     const { status, stdout, last } = run({}, listed, another);

@@ -21,7 +21,7 @@ afterEach(async () => {
 const common = () => ({ clientId: "app", bootstrapBrokers: [...kafka.bootstrap], retries: 8, retryDelay: 5 });
 const written = async () => (await kafka.records("orders")).map(({ value }) => value);
 
-function sender(options: { readonly requestTimeout?: number } = {}) {
+function sender(options: { readonly requestTimeout?: number; readonly retries?: number } = {}) {
   const producer = new Producer({ ...common(), serializers: stringSerializers, idempotent: true, ...options });
   closers.push(() => producer.close());
   return (...values: string[]) =>
@@ -54,10 +54,10 @@ test.each<Fault>([
   expect([fault.struck, await written()]).toEqual([1, ["a"]]);
 });
 
-test("a dropped acknowledgement is a timeout, though the record was written", async () => {
+test("a dropped acknowledgement is a timeout, though the record was written once", async () => {
   kafka.fail({ api: "Produce", drop: true, handled: true });
-  await expect(sender({ requestTimeout: 1_000 })("a")).rejects.toMatchObject({
-    errors: [{ message: "Request timed out" }],
+  await expect(sender({ requestTimeout: 1_000, retries: 2 })("a")).rejects.toMatchObject({
+    errors: [{ errors: Array.from({ length: 3 }, () => ({ message: "Request timed out" })) }],
   });
   expect(await written()).toEqual(["a"]);
 });

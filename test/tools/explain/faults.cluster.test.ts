@@ -239,7 +239,7 @@ test("slow disk: while its replica is in the ISR, the advice shows the requests 
 test("a disk that takes seconds per operation and a disk that hangs are both reported as slow", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).disk.fault({ slowness: 1_000 });
-  await stage.produce("orders", [1], 3);
+  await stage.produce("orders", [1], 5); // the replica leaves the ISR after four seconds of such fsyncs
   const slow = await stage.partition("orders");
   expectCauses(slow, "disk-slow");
   expect((await stage.follow(slow.remedies[0]?.command)).text).toMatch(/not healthy[^]*broker 3/);
