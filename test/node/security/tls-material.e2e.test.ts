@@ -129,6 +129,14 @@ describe("key stores in PKCS#12", () => {
     expect(own).toEqual({ key: fs.readFileSync(key, "utf8"), chain: fs.readFileSync(certificate, "utf8") });
   });
 
+  test("a file whose integrity check has over a million iterations is read", () => {
+    const words = ["-inkey", file(rsa.key), "-in", file(rsa.chain), "-passout", "pass:secret", "-iter", "1000001"];
+    const store = file(execFileSync("openssl", ["pkcs12", "-export", "-certpbe", "NONE", "-keypbe", "NONE", ...words]));
+    expect(read({ "ssl.keystore.location": store, "ssl.keystore.password": "secret" }).own).toMatchObject({
+      key: expect.stringContaining("PRIVATE KEY") as string,
+    });
+  });
+
   const hasKeytool = spawnSync("keytool", ["-help"]).error === undefined;
   test.skipIf(!hasKeytool)(
     "stores made by Java's keytool are read: an elliptic curve key, and CA certificates without a key",

@@ -85,8 +85,10 @@ function decrypt(file: Uint8Array, password: string): Decrypted {
 function open(file: Uint8Array, password: string): forge.pkcs12.Pkcs12Pfx {
   const { asn1, pkcs5, pkcs12, pki } = library();
   pki.oids[TRUSTED_KEY_USAGE] = "trustedKeyUsage"; // the library drops attributes that it has no name for
-  const [{ privateKeyFromAsn1 }, { pbkdf2 }] = [pki, pkcs5];
+  const { pbe } = pki as unknown as { pbe: { maxIterations: number } }; // not in the library's types
+  const [{ privateKeyFromAsn1 }, { pbkdf2 }, { maxIterations }] = [pki, pkcs5, pbe];
   try {
+    pbe.maxIterations = Infinity; // the file is the operator's own
     // The library would turn an RSA-PSS key into an RSA key. It returns a key unchanged if it cannot decode it.
     pki.privateKeyFromAsn1 = () => {
       throw new Error("keys are decoded by OpenSSL");
@@ -100,6 +102,7 @@ function open(file: Uint8Array, password: string): forge.pkcs12.Pkcs12Pfx {
   } finally {
     pki.privateKeyFromAsn1 = privateKeyFromAsn1;
     pkcs5.pbkdf2 = pbkdf2;
+    pbe.maxIterations = maxIterations;
   }
 }
 
