@@ -228,7 +228,8 @@ export class Command extends CommanderCommand {
       return `${message}: the word after ${greedy.long} was parsed as the option's value; put the argument before the option`;
     if (code === "commander.excessArguments" || code === "commander.missingArgument") {
       const examples = this.#examples.slice(0, 2).map((line) => `\n  ${line}`);
-      return `${message.replace(/\.$/, "")}. "${this.path()} --help" shows examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;
+      const problem = message.replace(/(?<=but got \d+): .*|\.$/s, ""); // an excess word may be a password
+      return `${problem}. "${this.path()} --help" shows examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;
     }
     const advice = code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
     return advice === null ? message : `error: unknown command '${word}': ${advice}`;

@@ -106,6 +106,10 @@ test.each([
   expect(parse(line)).toContain(says);
 });
 
+test("excess arguments are counted but not printed, because one may be a password", () => {
+  expect(parse("users add alice hunter2")).toContain('Expected 1 argument but got 2. "kontiki users add --help"');
+});
+
 test("every translation belongs to a command, and none is hidden by an option of that command", () => {
   const commands = new Map(all(makeProgram()).map((one) => [one.path().replace(/^kontiki ?/, ""), one]));
   for (const [path, rules] of Object.entries(OPTIONS)) {
