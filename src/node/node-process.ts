@@ -253,7 +253,7 @@ function warnOfOutdatedRuntime(lines: Logger): void {
   const version = runtimeVersion();
   const use = releaseToUse(version);
   if (use !== null)
-    lines.warn({ event: "runtime-outdated", version, use }, "this version of Node has known memory bugs in HTTP/2");
+    lines.warn({ event: "runtime-outdated", version, use }, "this version of Node.js is unsupported or insecure");
 }
 
 /** Starts the RPC hub on the main thread, for a node without a controller thread. gRPC is loaded lazily. */

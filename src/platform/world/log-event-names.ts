@@ -70,7 +70,8 @@ export const EVENTS = {
     "The cluster authenticates clients, but `listener` accepts peers without credentials. `detail` explains how to secure the listener.",
   "sockets-untuned":
     "Socket buffers are not limited and connections are accepted one at a time, because the node does not run on 64-bit Linux or `koffi` is missing.",
-  "runtime-outdated": "This version of Node.js has known memory errors in HTTP/2. `use` is the release to upgrade to.",
+  "runtime-outdated":
+    "This version of Node.js is unsupported or has security bugs. `use` is the release to upgrade to.",
   "memory-limit":
     "The node's memory limit in `limitBytes`, its `source`, and the heap limit in `heapBytes`. `detail` explains how to raise a heap limit that is below half of the memory.",
   "node-ready": "The node is ready to serve clients.",

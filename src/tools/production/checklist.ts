@@ -282,7 +282,7 @@ function hosts(facts: ProductionFacts) {
     const release = releaseToUse(runtime, {});
     return [
       !system.startsWith("Linux") && `${system} is supported only for development. Use Linux`,
-      release !== null && `Node.js ${runtime} has known security bugs. Upgrade to ${release} or later`,
+      release !== null && `Node.js ${runtime} is unsupported or has security bugs. Upgrade to ${release} or later`,
       (openFilesMax ?? Infinity) < OPEN_FILES_MIN &&
         `the open file limit is ${openFilesMax}. Raise it, for example with LimitNOFILE=${OPEN_FILES_MIN} in the systemd unit`,
     ];

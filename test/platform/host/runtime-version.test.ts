@@ -6,19 +6,14 @@ import { RECOMMENDED, releaseToUse } from "../../../src/platform/host/process/vu
 const REPOSITORY = join(__dirname, "../../..");
 
 test.each([
-  ["v20.19.0", "26.15.1"],
-  ["v20.20.2", "26.15.1"],
-  ["v22.23.4", "22.23.5"],
-  ["v22.23.5", null],
-  ["v22.24.0", null],
-  ["v23.11.1", "26.15.1"],
-  ["v24.21.9", "24.22.3"],
-  ["v24.22.2", "24.22.3"],
-  ["v24.22.3", null],
-  ["v24.23.0", null],
-  ["v25.9.0", "26.15.1"],
-  ["v26.10.0", "26.13.1"],
+  ["v20.20.2", RECOMMENDED],
+  ["v22.23.5", RECOMMENDED],
+  ["v24.22.3", RECOMMENDED],
+  ["v25.19.9", RECOMMENDED],
+  ["v26.10.2", RECOMMENDED],
+  ["v26.13.0", RECOMMENDED],
   ["v26.13.1", null],
+  ["v26.14.0", null],
   ["v27.0.0-nightly2026", null],
 ] as const)("a server on Node %s is advised to use %s", (version, instead) =>
   expect(releaseToUse(version)).toBe(instead),

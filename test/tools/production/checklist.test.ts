@@ -16,7 +16,7 @@ const SETTINGS = {
   "log.dirs": "/tmp-disk/data",
   "kontiki.http.listener": ":8081",
 };
-const HOST = { version: "0.5.0", runtime: "v24.22.3", system: "Linux 6.1 x64", openFilesMax: 100_000, placement: null };
+const HOST = { version: "0.5.0", runtime: "v26.15.1", system: "Linux 6.1 x64", openFilesMax: 100_000, placement: null };
 
 const settingsWith = (more: object) => new Map(Object.entries({ ...SETTINGS, ...more }));
 const lastBroker = (more: object) => ({

@@ -14,7 +14,7 @@ const SEMI_SPACE_MAX_MIB = 16;
 const INITIAL_OLD_SPACE = { ofLimit: 1 / 16, maxMib: 64 } as const;
 const PROBE_TIMEOUT_MS = 10_000;
 
-/** Node 22.15 and later, except on Windows. */
+/** Missing on Windows. */
 type Execve = (file: string, args: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
 export const heapMibFor = (limitBytes: number): number => Math.floor(limitBytes / 2 / MIB);

@@ -14,5 +14,5 @@ if (process.platform !== "win32") process.env["UV_THREADPOOL_SIZE"] ??= POOL_THR
 /** Node defines this global as an accessor, which V8 cannot inline: a record's path would call it about 50 times. */
 Object.defineProperty(globalThis, "Buffer", { value: Buffer, writable: true });
 
-/** Node 22 can cache compiled code between starts. Each thread enables it for itself. */
+/** Caches compiled code between starts. Each thread enables it for itself. */
 if ("enableCompileCache" in loader && typeof loader.enableCompileCache === "function") loader.enableCompileCache();

@@ -1,6 +1,5 @@
 /** The CEL library, which parses expressions and implements their operators and functions. It loads on first use. */
 import type * as Cel from "@marcbachmann/cel-js";
-import { UsageError } from "../../../client/cluster/errors.js";
 import { errorMessage } from "../../../platform/base/cross-realm-type-checks.js";
 
 export type Node = Cel.ASTNode;
@@ -28,15 +27,7 @@ const LIMITS = { maxDepth: 32, maxAstNodes: 1_000 };
 const REASON_MAX_LENGTH = 200;
 const SQL_OPERATORS: ReadonlyMap<string, string> = new Map(Object.entries({ "=": "==", and: "&&", or: "||" }));
 
-function library(): typeof Cel {
-  try {
-    return require("@marcbachmann/cel-js") as typeof Cel;
-  } catch (error) {
-    // The library is an ES module, and the build turns `import()` into `require` too.
-    if ((error as { code?: string }).code !== "ERR_REQUIRE_ESM") throw error;
-    throw new UsageError("filters need Node.js 20.19, or 22.12 or later: upgrade Node.js");
-  }
-}
+const library = () => require("@marcbachmann/cel-js") as typeof Cel;
 
 /** @throws InvalidExpression */
 export function syntaxTree(text: string): Node {
