@@ -39,7 +39,7 @@ test("nesting is accepted up to the limit", () => {
   expect(() => parseJson(nested(201))).toThrow("column 201: nested deeper than 200 levels");
 });
 
-test("parsing and printing match the built-in JSON, even with a character removed", () => {
+test("parsing and printing match the built-in JSON, even with a character removed", async () => {
   const attempt = (read: () => unknown) => {
     try {
       return read();
@@ -53,5 +53,5 @@ test("parsing and printing match the built-in JSON, even with a character remove
     const cut = text.slice(0, at % text.length) + text.slice((at % text.length) + 1);
     expect(attempt(() => JSON.parse(printJson(parseJson(cut))))).toEqual(attempt(() => JSON.parse(cut)));
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });

@@ -57,21 +57,20 @@ test(
         phases: { faultsMs: 12_000, coreMs: 45_000, healedMs: 40_000 },
         core: [1, 2],
         topics: [{ name: "t", partitions: 1, replicas: 3, configs: {} }],
-        clients: [
-          {
-            kind: "producer",
-            name: "p",
-            topic: "t",
-            acks: -1,
-            idempotent: true,
-            codec: "none",
-            recordsPerBatch: 5,
-            recordBytes: 50,
-            everyMs: 50,
-            inFlight: 1,
-            requestTimeoutMs: 3_000,
-          },
-        ],
+        // A client that asks the isolated node for metadata waits for seconds, but the second fault needs a write.
+        clients: ["p", "q", "r", "s"].map((name) => ({
+          kind: "producer",
+          name,
+          topic: "t",
+          acks: -1,
+          idempotent: true,
+          codec: "none",
+          recordsPerBatch: 5,
+          recordBytes: 50,
+          everyMs: 50,
+          inFlight: 1,
+          requestTimeoutMs: 3_000,
+        })),
         faults: [
           { kind: "isolate", atMs: 3_000, forMs: 60_000, nodes: [1], with: { state: "black-hole", clients: true } },
           // node 2 is back by the time only the core is running
