@@ -39,7 +39,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
           acks: -1,
           messages: sent.map((value, i) => ({ topic, key: `k${i}`, value, headers: { h: `h${i}` } })),
         });
-        producer.close(true);
+        await producer.close(true);
         const consumer = new Consumer({
           clientId: "c",
           groupId: `g-${topic}`,
@@ -55,7 +55,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
           if (got.length === sent.length) break;
         }
         await stream.close();
-        consumer.close(true);
+        await consumer.close(true);
         expect(got).toEqual(sent.map((value, i) => `${value}|h=h${i}`));
       });
     }
