@@ -51,7 +51,7 @@ find_client() {
 
 # find_librdkafka: sets $python to one that has confluent-kafka, in an environment of its own. Fails with $why.
 find_librdkafka() {
-  local version=2.16.1
+  local version=2.17.0
   python="$KONTIKI_FOREIGN_CACHE/python-$version/bin/python"
   "$python" -c 'import confluent_kafka' 2>/dev/null && return 0
   if have python3 python3 python3-venv; then

@@ -32,7 +32,7 @@ find_confluent-js() {
 }
 
 find_python() {
-  local version=2.16.2 imports='import confluent_kafka.schema_registry.protobuf, fastavro, jsonschema'
+  local version=2.17.0 imports='import confluent_kafka.schema_registry.protobuf, fastavro, jsonschema'
   local home="$KONTIKI_FOREIGN_CACHE/python-schemas-$version"
   place="$home/bin/python"
   find_buf || return 1
