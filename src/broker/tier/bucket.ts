@@ -1,4 +1,5 @@
 /** The broker's access to the object store: counts requests and errors, and caches manifests, pages and indexes. */
+import { crc32c } from "../../platform/base/crc32c.js";
 import { Lease } from "../../platform/world/memory-backpressure-pool.js";
 import { type ListedObject, type ObjectStore, ObjectStoreError } from "../../platform/world/object-store.js";
 import type { World } from "../../platform/world/world.js";
@@ -74,12 +75,27 @@ export class Bucket {
     this.counts.put.bytes += length;
   }
 
-  /** @param decode throws if the bytes are corrupt, which counts as a failed request */
+  /**
+   * A corrupt object counts as lost, which can replace objects or suspend deletion. So it takes two equal responses:
+   * if they differ, the fault is in the transfer.
+   * @param decode throws if the bytes are corrupt, which counts as a failed request
+   */
   get<T>(key: string, decode: (bytes: Uint8Array) => T, range?: Parameters<ObjectStore["get"]>[1]): Promise<T> {
     return this.#call("get", key, async (store) => {
       const bytes = await store.get(key, range);
       this.counts.get.bytes += bytes.length;
-      return decode(bytes);
+      try {
+        return decode(bytes);
+      } catch (error) {
+        const { code, message } = storeError(error);
+        if (code !== "corrupt") throw error;
+        const checksum = crc32c(bytes);
+        this.counts.get.requests++;
+        const again = await store.get(key, range);
+        this.counts.get.bytes += again.length;
+        if (crc32c(again) === checksum) throw error;
+        throw new ObjectStoreError("unavailable", `${message}, and a second response differed`);
+      }
     });
   }
 

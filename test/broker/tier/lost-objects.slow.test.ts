@@ -1,5 +1,6 @@
 /** The bucket loses objects, or rejects some of them, while the brokers still have the records. */
 import { expect, test, vi } from "vitest";
+import { storeError } from "../../../src/broker/tier/bucket.js";
 import { decodeDocument, type Documents, encodeDocument } from "../../../src/broker/tier/object-formats.js";
 import { RemoteLog } from "../../../src/broker/tier/remote-log.js";
 import { headersOf } from "../../../src/broker/tier/select-batches.js";
@@ -24,6 +25,26 @@ test.each([
   damage(stage, stage.keys(suffix), how);
   await stage.alter(OFFLOADED);
   await expectReadableFromBucket(stage);
+});
+
+test("an object counts as corrupt only if two responses agree", async () => {
+  const stage = await TieredStage.make(KEPT);
+  await uploaded(stage, 13);
+  const [key = ""] = stage.keys(".index");
+  const outcome = () => {
+    const reading = stage.services().tier.bucket.get(key, (bytes) => decodeDocument(key, bytes));
+    const code = reading.then(
+      () => "intact",
+      (error: unknown) => storeError(error).code,
+    );
+    return stage.sim.sleep(1_000).then(() => code);
+  };
+  const heal = stage.bucket.inject({ corruptRate: 1, when: (request) => request.key === key });
+  expect(await outcome()).toBe("unavailable");
+  heal();
+  expect(await outcome()).toBe("intact");
+  damage(stage, [key], "shorten");
+  expect(await outcome()).toBe("corrupt");
 });
 
 test("a failed download is retried with the offsets of the object that replaces the lost one", async () => {
