@@ -7,7 +7,7 @@ ends="$(dirname "$KONTIKI_DATA")/ends"
 have kcat kcat
 if [ "${1:-}" = prepare ]; then exec node dump.mjs write "$ends"; fi
 find_jars || { echo "skipped: dump (Kafka's DumpLogSegments): $why"; exit 0; }
-tool() { java --enable-native-access=ALL-UNNAMED -Xmx512m -Dorg.slf4j.simpleLogger.defaultLogLevel=error -cp "$jars" org.apache.kafka.tools.DumpLogSegments --deep-iteration "$@" 2>&1; }
+tool() { java --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Xmx512m -Dorg.slf4j.simpleLogger.defaultLogLevel=error -cp "$jars" org.apache.kafka.tools.DumpLogSegments --deep-iteration "$@" 2>&1; }
 # files FOLDER CONDITION...: of partitions alone (the quorum's log is a format of our own), those that hold something, with commas.
 files() { find "$1" -mindepth 2 -maxdepth 2 -size +0 -not -path '*/quorum/*' -not -path '*-delete/*' "${@:2}" | sort | paste -sd,; }
 
