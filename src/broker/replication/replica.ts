@@ -140,11 +140,11 @@ export class Replica {
 
   /**
    * The log end offset to report to an election. A replica that has just declined because it cannot repair a torn write
-   * reports one record less, so that the copy that it has verified wins, but no shorter log.
+   * reports half a record less, so that the copy that it has verified wins, but no shorter log.
    */
   reportedEnd(end: number): number {
     return this.declinedEpoch >= 0 && this.declinedEpoch === this.epoch - 1 && this.log.repair.tornFrom !== null
-      ? end - 1
+      ? end - 0.5
       : end;
   }
 

@@ -6,10 +6,14 @@ import type { Replica } from "./replica.js";
 
 type Parts = Pick<ReplicaManagerParts, "coordination" | "directories">;
 
+/** An omitted range can only make this replica lead and wait for a repair, which loses no record. */
+const TORN_RANGES_MAX = 8;
+
 /** @param upTo the earlier leader epoch whose end offset is reported */
 export function reportLeaderless({ coordination, directories }: Parts, replica: Replica, upTo?: number): void {
   const { topicId, partition, log } = replica;
   const { lastEpoch } = log;
+  const { ranges, tornFrom } = log.repair;
   upTo ??= lastEpoch - 1;
   coordination.reportLeaderless({
     topicId,
@@ -18,8 +22,8 @@ export function reportLeaderless({ coordination, directories }: Parts, replica: 
     lastEpoch,
     end: replica.reportedEnd(log.end),
     // A torn write is not corruption, because it is truncated if no replica can complete it.
-    lastCorrupt: log.repair.ranges.findLast(({ next }) => next <= (log.repair.tornFrom ?? Infinity)),
-    tornFrom: log.repair.tornFrom ?? undefined,
+    lastCorrupt: ranges.findLast(({ next }) => next <= (tornFrom ?? Infinity)),
+    torn: tornFrom === null ? undefined : ranges.filter(({ next }) => next > tornFrom).slice(0, TORN_RANGES_MAX),
     highWatermark: replica.highWatermark,
     earlier: upTo >= 0 ? { upTo, ...log.endOfEpoch(upTo as Epoch) } : undefined,
     start: replica.tier === null ? log.durableStart : undefined,

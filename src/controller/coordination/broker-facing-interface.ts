@@ -167,8 +167,8 @@ export interface LeaderlessEnd extends LogEnd {
   readonly leaderEpoch: Epoch;
   /** The log's last corrupt offset range. Absent if none is known. */
   readonly lastCorrupt?: { readonly base: number; readonly next: number } | undefined;
-  /** The first corrupt offset that may be a torn write. */
-  readonly tornFrom?: number | undefined;
+  /** The first corrupt offset ranges that may be torn writes. */
+  readonly torn?: readonly { readonly base: number; readonly next: number }[] | undefined;
   readonly highWatermark?: number | undefined;
   /** The log's highest leader epoch that is at most `upTo`, and its end offset. */
   readonly earlier?: { readonly upTo: number; readonly epoch: number; readonly end: number } | undefined;

@@ -26,7 +26,7 @@ type Ends = {
     lastEpoch: number,
     end: number,
     lastCorrupt?: ReportedEnd["lastCorrupt"],
-    more?: Pick<ReportedEnd, "earlier" | "start" | "tornFrom" | "highWatermark">,
+    more?: Pick<ReportedEnd, "earlier" | "start" | "torn" | "highWatermark">,
   ];
 };
 
@@ -324,6 +324,7 @@ describe("the only eligible replica is compared with all others after a crash", 
     return cluster;
   }
   const earlier = (upTo: number, epoch: number, end: number) => ({ earlier: { upTo, epoch, end } });
+  const tornAt = (...holes: number[]) => ({ torn: holes.map((base) => ({ base, next: base + 1 })) });
 
   test.each<[string, Ends[number], unknown]>([
     ["an equal log", [1, 8], "3"],
@@ -335,7 +336,7 @@ describe("the only eligible replica is compared with all others after a crash", 
     ["two more epochs, once it has answered", [3, 12, undefined, earlier(1, 1, 8)], "1"],
     ["two more epochs after an older one", [3, 12, undefined, earlier(1, 0, 8)], "3"],
     ["an answer about another epoch", [3, 12, undefined, earlier(0, 0, 8)], [{ id: 1, epoch: 1, start: 0 }]],
-    ["a torn write at the end of the eligible log", [1, 10, undefined, { tornFrom: 8 }], "1"],
+    ["a torn write at the end of the eligible log", [1, 10, undefined, tornAt(8)], "1"],
     ["a lower log start", [1, 9, undefined, { start: 1 }], [{ id: 1, epoch: 1, start: 2 }]],
     ["the same log start", [1, 9, undefined, { start: 2 }], "1"],
     ["a lower log start in a diverged log", [2, 9, undefined, { start: 1, ...earlier(1, 1, 7) }], "3"],
@@ -343,20 +344,31 @@ describe("the only eligible replica is compared with all others after a crash", 
     expect(afterCrashes().compare({ 1: end, 2: [1, 5], 3: [1, 8, undefined, { start: 2 }] })).toEqual(outcome);
   });
 
-  test("but while one is down, a torn log leads only for intact records before its hole", () => {
-    const leaders = [8, 9].map((tornFrom) => {
-      const cluster = afterCrashes();
-      cluster.fence(2);
-      return cluster.compare({ 1: [1, 11, undefined, { tornFrom }], 3: [1, 8] }, 10_000);
-    });
-    expect(leaders).toEqual(["3 after the timeout", "1 after the timeout"]);
+  test.each([
+    [[7], "1"],
+    [[8], "3"],
+    [[9], "1"],
+    [[3, 8], "3"],
+    [[3, 9], "1"],
+  ])("but while one is down, a torn log leads only if it has the next record: holes at %j", (holes, leader) => {
+    const cluster = afterCrashes();
+    cluster.fence(2);
+    const ends: Ends = { 1: [1, 11, undefined, tornAt(...holes)], 3: [1, 8] };
+    expect(cluster.compare(ends, 10_000)).toBe(`${leader} after the timeout`);
+  });
+
+  test("and a torn log leads if the only replica without a report is unregistered", () => {
+    const cluster = afterCrashes();
+    cluster.fence(2);
+    cluster.admin({ kind: "unregister-broker", broker: nodeId(2) });
+    expect(cluster.compare({ 1: [1, 11, undefined, tornAt(8)], 3: [1, 8] })).toBe("1");
   });
 
   test("and a torn log does not lead to wait for a replica that runs 0.5.0", () => {
     const cluster = afterCrashes();
     cluster.register(2, { reads: 7 });
     cluster.unfence(2);
-    expect(cluster.compare({ 1: [1, 11, undefined, { tornFrom: 8 }], 3: [1, 8] })).toBe("3");
+    expect(cluster.compare({ 1: [1, 11, undefined, tornAt(8)], 3: [1, 8] })).toBe("3");
   });
 
   test("even if all its records were deleted, which leaves it no epoch", () => {

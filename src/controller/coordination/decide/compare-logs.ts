@@ -10,7 +10,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
-import type { PartitionImage } from "../../metadata/image-interfaces.js";
+import { registeredBroker, type PartitionImage } from "../../metadata/image-interfaces.js";
 import type { PartitionChange } from "../../metadata/records.js";
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import type { LeaderlessQuestion } from "../broker-facing-interface.js";
@@ -110,11 +110,16 @@ export function compareLogs(image: ClusterImage, p: PartitionImage, facts: Compa
   if (down.length > 0 && !isDue) return { is: "waiting" };
   const silent = others.filter((id) => canLead(id) && endsOf([id]).length === 0);
   const best = compared.filter(({ id }) => longest.includes(id));
-  // A leader with a torn write waits for every replica that cannot answer, which only earlier intact records justify.
-  // A replica without a report may run 0.5.0, or be down and not fenced yet.
-  const canAllAnswer = endsOf(p.replicas.filter(canLead)).length === p.replicas.length;
-  const isWorthLeading = ({ tornFrom }: ReplicaEnd, other: ReplicaEnd) =>
-    (tornFrom ?? Infinity) > other.end || hasDiscarded(other) || canAllAnswer;
+  // A leader with a torn write that nobody supplies waits for every registered replica, which only additional records
+  // before that hole justify. A replica without a report may run 0.5.0, or be down and not fenced yet.
+  const running = endsOf(p.replicas.filter(canLead));
+  const canAllAnswer = running.length === p.replicas.filter((id) => registeredBroker(image, id) !== null).length;
+  const isWorthLeading = ({ id, torn = [] }: ReplicaEnd, other: ReplicaEnd) => {
+    const suppliedEnd = Math.max(...running.map((one) => (one.id === id ? 0 : one.end)));
+    return (
+      torn.every(({ base, next }) => base > other.end || next <= suppliedEnd) || hasDiscarded(other) || canAllAnswer
+    );
+  };
   const longer = endsOf(others).filter(
     (one) => canLead(one.id) && best.every((other) => continues(p, one, other) && isWorthLeading(one, other)),
   );

@@ -144,7 +144,7 @@ export interface ReportedEnd {
   readonly end: number;
   readonly lastCorrupt?: LeaderlessEnd["lastCorrupt"];
   readonly earlier?: LeaderlessEnd["earlier"];
-  readonly tornFrom?: LeaderlessEnd["tornFrom"];
+  readonly torn?: LeaderlessEnd["torn"];
   readonly highWatermark?: LeaderlessEnd["highWatermark"];
   readonly start?: LeaderlessEnd["start"];
   readonly hasDiscarded?: LeaderlessEnd["hasDiscarded"];

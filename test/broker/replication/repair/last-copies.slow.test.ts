@@ -95,6 +95,30 @@ describe("an elected replica that cannot rewrite its segment", () => {
     await stage.inSync(2);
     expect(await values()).toEqual(VALUES);
   });
+
+  test("still beats a log that is one record shorter, if the verified copy goes down", async () => {
+    stage = await DamagedCluster.make(7);
+    const [a = 0, b = 0, c = 0] = await stage.create(3, [["min.insync.replicas", "2"]]);
+    await write([a, b, c], ...VALUES);
+    for (const id of [b, a, c]) await stage.stopNode(id);
+    const splice = failSplices();
+    const findCopy = Reflect.get(RepairSources.prototype, "findCopy");
+    const search = vi.spyOn(RepairSources.prototype, "findCopy");
+    search.mockImplementation(async function (this: RepairSources, from) {
+      const isFound = await findCopy.call(this, from);
+      if (isFound) Object.assign(stage.cluster.node(b), { wanted: false }).machine.crash();
+      return isFound;
+    });
+    await afterPowerLoss([a, b], (id, batches) => (id === a ? batches.with(1, torn(batches[1])) : batches));
+    await afterPowerLoss([c], (_, batches) => batches.slice(0, -1));
+    await stage.until("the copy is down", () => !stage.cluster.node(b).isUp);
+    await stage.sim.sleep(30_000);
+    splice.mockRestore();
+    search.mockRestore();
+    await stage.sim.sleep(30_000);
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES);
+  });
 });
 
 test("a torn ineligible log is not elected to wait for a dead broker that is not fenced yet", async () => {
@@ -108,6 +132,33 @@ test("a torn ineligible log is not elected to wait for a dead broker that is not
   await afterPowerLoss([a], (_, batches) => batches.slice(0, 3));
   await stage.sim.sleep(40_000);
   expect([a, b].map((id) => replicaOn(id)?.role.name)).toEqual(["leader", "follower"]);
+});
+
+describe("while the third broker is down, a torn ineligible log keeps the records after a shortened eligible log", () => {
+  async function afterOutage(tear: (batches: Buffer[]) => Buffer[]) {
+    stage = await DamagedCluster.make(7);
+    const [a = 0, b = 0, c = 0] = await stage.create(3);
+    await write([a, b, c], ...VALUES);
+    for (const id of [c, b, a]) await stage.stopNode(id);
+    await afterPowerLoss([b], (_, batches) => tear(batches));
+    await afterPowerLoss([a], (_, batches) => batches.slice(0, 3));
+    return { a, b, c };
+  }
+
+  test.each([[[1]], [[2]], [[0, 2]]])("if that log can fill its holes %j", async (holes) => {
+    await afterOutage((batches) => batches.map((batch, i) => (holes.includes(i) ? torn(batch) : batch)));
+    await stage.sim.sleep(15_000);
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES);
+  });
+
+  test("and waits for that broker if only it can fill a later hole", async () => {
+    const { c } = await afterOutage((batches) => batches.with(1, torn(batches[1])).with(4, torn(batches[4])));
+    await stage.sim.sleep(60_000);
+    await stage.startNode(c);
+    await stage.inSync(3);
+    expect(await values()).toEqual(VALUES);
+  });
 });
 
 test("a hole that hides a new leader epoch is not filled with a diverged batch that was retried", async () => {
