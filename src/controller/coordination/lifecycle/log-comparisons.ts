@@ -27,7 +27,7 @@ interface Wait extends TopicIdPartition {
   readonly reports: Map<NodeId, ReportedEnd>;
   /** When a replica became available to lead; null while none is. */
   sinceMs: number | null;
-  /** Since when only running replicas are awaited. */
+  /** Since when only running replicas are awaited, and none has reported for the first time. */
   pendingSinceMs?: number | undefined;
   askedMs?: number;
 }
@@ -74,7 +74,16 @@ export class LogComparisons {
       const p = awaiting(this.parts.log.newest, { topicId, partition, leaderEpoch });
       if (p?.replicas.includes(from.id) !== true) continue;
       const key = `${topicId}/${partition}/${leaderEpoch}`;
-      const wait = this.#waits.get(key) ?? { key, topicId, partition, leaderEpoch, reports: new Map(), sinceMs: null };
+      const wait: Wait = this.#waits.get(key) ?? {
+        key,
+        topicId,
+        partition,
+        leaderEpoch,
+        reports: new Map(),
+        sinceMs: null,
+      };
+      // A first report can raise a question, which needs its own time for an answer.
+      if (wait.reports.get(from.id)?.brokerEpoch !== from.epoch) wait.pendingSinceMs = undefined;
       wait.reports.set(from.id, { brokerEpoch: from.epoch, leaderEpoch, ...log });
       this.#waits.set(key, wait);
       this.#due.add(wait);

@@ -1,8 +1,9 @@
 /** A replica that has crashed is compared with another eligible one before it leads. */
-import { expect } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { decodeJournal } from "../../../../src/broker/log/journal/journal-format.js";
 import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
 import { deleteRecords } from "../../../../src/client/admin/topics.js";
+import { BrokerSessionClient } from "../../../../src/controller/coordination/broker-session-client.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { DATA } from "../../../../src/testing/simulator/cluster/node.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
@@ -91,6 +92,21 @@ const LOSSES = [
   ["a doubtful tail", tearDoubtfully],
   ["a corrupt first batch", damageFirstBatch],
 ] as const;
+
+/** Broker 1 is the only eligible replica, and has lost the last two leader epochs. All brokers are down. */
+async function loseTwoEpochs(on: On): Promise<void> {
+  await on.produce("m0");
+  for (const id of [1, 2]) {
+    on.kill(id);
+    await on.until("another leads", () => on.replica(3 - id)?.role === "leader", 60_000);
+    on.start(id);
+    await on.until("all are in sync", () => on.isServing(id) && on.isr().length === 3, 60_000);
+    await on.produce(`m${id}`);
+  }
+  await shrinkToFirst(on);
+  on.powerLoss(1);
+  for (let i = 0; i < 2; i++) dropLastBatch(on, 1);
+}
 
 async function expectCompleteCopies(on: On, leader: number): Promise<void> {
   await on.until("there is a leader", () => on.leader() !== null, 1_000);
@@ -196,17 +212,7 @@ for (const cast of [RAFT, ZOOKEEPER]) {
   });
 
   scenario(`${mode}: a replica that has lost two leader epochs does not lead`, alone, async (on) => {
-    await on.produce("m0");
-    for (const id of [1, 2]) {
-      on.kill(id);
-      await on.until("another leads", () => on.replica(3 - id)?.role === "leader", 60_000);
-      on.start(id);
-      await on.until("all are in sync", () => on.isServing(id) && on.isr().length === 3, 60_000);
-      await on.produce(`m${id}`);
-    }
-    await shrinkToFirst(on);
-    on.powerLoss(1);
-    for (let i = 0; i < 2; i++) dropLastBatch(on, 1);
+    await loseTwoEpochs(on);
     for (const id of [2, 3, 1]) await startAlone(on, id);
     await expectCompleteCopies(on, 2);
   });
@@ -303,5 +309,27 @@ scenario(
     await startAlone(on, 2);
     await startAlone(on, 3);
     await on.until("there is a leader", () => on.leader() !== null, 100);
+  },
+);
+
+scenario(
+  "a replica that reports late is still asked for the end of a lost epoch",
+  { ...RAFT, minIsr: 1 },
+  async (on) => {
+    await loseTwoEpochs(on);
+    tear(on, 1);
+    await startAlone(on, 1);
+    await on.pass(1_000);
+    const delayed: (() => void)[] = [];
+    const report = vi.spyOn(BrokerSessionClient.prototype, "reportLeaderless");
+    onTestFinished(() => report.mockRestore());
+    report.mockImplementation(function (this: BrokerSessionClient, end) {
+      delayed.push(() => this.reportLeaderless(end));
+    });
+    for (const id of [2, 3]) await startAlone(on, id);
+    await on.pass(11_000);
+    report.mockRestore();
+    for (const send of delayed) send();
+    await expectCompleteCopies(on, 2);
   },
 );
