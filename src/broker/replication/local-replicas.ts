@@ -25,14 +25,8 @@ import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import type { ReplicaChangeNotifier } from "./replica-change-notifier.js";
 import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./request-types.js";
+import { retentionCheckDelay } from "./retention-check-delay.js";
 import { Traffic } from "./topic-client-traffic-counters.js";
-
-/**
- * As in Kafka, the first retention check comes early, or frequent restarts would postpone it indefinitely. Operators
- * suspend retention by raising either setting above its default, so such a value is never shortened.
- */
-const firstCheckMs = (initialMs: number, intervalMs: number): number =>
-  initialMs > 30_000 || intervalMs > 300_000 ? Math.max(initialMs, intervalMs) : Math.min(initialMs, intervalMs);
 
 /** The local leader replica of a partition, or an error with the current leader. */
 export type FoundLeader =
@@ -91,14 +85,11 @@ export class LocalReplicas {
       () => settings.number("replica.high.watermark.checkpoint.interval.ms"),
       () => this.#writeHighWatermarks(),
     );
-    let isFirst = true;
-    const intervalMs = () => settings.number("log.retention.check.interval.ms");
     this.#maintainLater = new DeferredTask(
       world,
       "log maintenance",
-      () => (isFirst ? firstCheckMs(settings.number("log.initial.task.delay.ms"), intervalMs()) : intervalMs()),
+      retentionCheckDelay(settings),
       async () => {
-        isFirst = false;
         await this.#maintain();
         if (this.#held.size > 0) this.#maintainLater.ask();
       },
@@ -210,9 +201,14 @@ export class LocalReplicas {
     return this.#found.has(keyOf(topicId, partition));
   }
 
+  /** The replica's log, even if it has been found and not assigned yet. */
+  logOf(key: string): PartitionLog | undefined {
+    return this.#held.get(key)?.log ?? this.#found.get(key);
+  }
+
   /** The id of the directory that has this replica's log; null if there is no log. */
   directoryOf(key: string): Uuid | null {
-    const log = this.#held.get(key)?.log ?? this.#found.get(key);
+    const log = this.logOf(key);
     return log === undefined ? null : this.parts.directories.of(log).directoryId;
   }
 

@@ -317,7 +317,7 @@ export class ReplicaAssignments {
     this.#endLeadership(replica);
     this.fetchers.unfollow(replica);
     replica.goOffline(leaderEpoch);
-    if (this.disks.withholds(p)) return; // this assignment may have been queued before the replica was withheld
+    if (this.disks.withheld.has(p)) return; // this assignment may have been queued before the replica was withheld
     const { coordination } = this.parts;
     const { topicId, partition, log } = replica;
     if (isr.length + elr.length === 0)

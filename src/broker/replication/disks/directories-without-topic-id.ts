@@ -22,7 +22,7 @@ export class DirectoriesWithoutTopicId {
   readonly #found = new Map<string, { readonly directory: LogDirectory; readonly hasRecords: boolean }[]>();
 
   constructor(
-    readonly directories: Pick<LogDirectories, "each" | "slots">,
+    readonly directories: Pick<LogDirectories, "each" | "online" | "slots">,
     readonly logger: Logger,
   ) {
     this.copies = new UnidentifiedCopies(directories);

@@ -85,10 +85,9 @@ export function mayReplaceLog(p: PartitionImage, self: NodeId): boolean {
 }
 
 /**
- * Whether a replica with an unidentified copy (unidentified-copies.ts) must be offline. Without an eligible replica,
- * the longest reported log leads, and the copy may be longer than all of them. A copy that no new log has replaced yet
- * stays in place until there is a leader to fetch from.
+ * Whether a replica with an unidentified copy (unidentified-copies.ts) must not report its log end, because the copy
+ * may be longer than all reported logs. A copy that no new log has replaced yet stays in place until there is a leader.
  */
-export function mustAwaitCopy(p: PartitionImage, self: NodeId, hasLog: boolean): boolean {
-  return mayReplaceLog(p, self) && !wasGivenUp(p) && (hasLog ? waitsForEnds(p) : p.leader === null);
+export function mustAwaitCopy(p: PartitionImage, self: NodeId): boolean {
+  return p.leader === null && mayReplaceLog(p, self) && !wasGivenUp(p);
 }

@@ -3,7 +3,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Rejection } from "../../../controller/coordination/admin-command-types.js";
 import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
-import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
@@ -13,7 +13,7 @@ import {
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-disk-condition.js";
 import type { World } from "../../../platform/world/world.js";
-import { isStray, PARTITION_METADATA, partitionDirName } from "../../log/files/file-names.js";
+import { PARTITION_METADATA, partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { FetcherManager } from "../follower/fetcher-manager.js";
 import type { LocalReplicas } from "../local-replicas.js";
@@ -23,16 +23,10 @@ import { claimUnidentifiedLogs } from "./claim-unidentified-logs.js";
 import { DiskConditionReporter } from "./disk-condition-reporter.js";
 import type { DirectorySlot } from "./directory-slot.js";
 import { isSlowAmong } from "./slow-disk-detection-rules.js";
-import {
-  isLastCopy,
-  mayReplaceLog,
-  mustAwaitCopy,
-  mustAwaitLog,
-  nextStep,
-  type OfflineReplica,
-} from "./offline-replicas.js";
+import { isLastCopy, mayReplaceLog, mustAwaitLog, nextStep, type OfflineReplica } from "./offline-replicas.js";
 import { hasSpace } from "./low-space-write-rules.js";
 import { SlowDiskMonitor } from "./slow-disk-monitor.js";
+import { WithheldReplicas } from "./withheld-replicas.js";
 
 export interface Replaced {
   readonly ok: true;
@@ -57,11 +51,10 @@ export interface Assignments {
 export class ReplicaDisks {
   readonly reports: DiskConditionReporter;
   readonly speeds: SlowDiskMonitor;
+  readonly withheld: WithheldReplicas;
   readonly #offline = new Map<string, OfflineReplica>();
   /** Replicas whose disk was full at the last check. */
   readonly #full = new WeakSet<Replica>();
-  /** Replicas that were logged as waiting for an unidentified copy. */
-  readonly #withheld = new Set<string>();
   #saving: Promise<unknown> | null = null;
   readonly #lost: TopicIdPartition[] = [];
 
@@ -79,6 +72,7 @@ export class ReplicaDisks {
       (key) => replicas.directoryOf(key),
     );
     this.speeds = new SlowDiskMonitor(world, parts, () => this.checkAll());
+    this.withheld = new WithheldReplicas(world, parts, replicas, assignments);
     parts.directories.onOnline((directory) => directory.space.onChange(() => this.#onSpaceChange(directory)));
     parts.directories.onFailure((slot) => this.#onFailure(slot));
     replicas.onWaitForSpace = (which) => this.reports.check(which);
@@ -124,12 +118,13 @@ export class ReplicaDisks {
 
   async close(): Promise<void> {
     await this.speeds.close();
+    await this.withheld.close();
     await this.#saving;
   }
 
   /** Forgets an offline replica that is no longer assigned to this broker. */
   forget(key: string): void {
-    this.#withheld.delete(key);
+    this.withheld.forget(key);
     if (this.#offline.delete(key)) this.replicas.onLeftBehind();
   }
 
@@ -146,13 +141,7 @@ export class ReplicaDisks {
     const one = this.#offline.get(key);
     if (one !== undefined) this.#advance(key, one, p);
     this.reports.check({ topicId: p.topicId, partition: p.index }, p);
-    return !this.#offline.has(key) && this.#admitsBesideCopy(key, p);
-  }
-
-  /** Whether the replica must not report its log end, because an unidentified copy may have more records. */
-  withholds(p: PartitionImage): boolean {
-    if (this.#copyOf(p) === null) return false;
-    return mustAwaitCopy(p, this.parts.nodeId, this.replicas.directoryOf(keyOf(p.topicId, p.index)) !== null);
+    return !this.#offline.has(key) && this.withheld.admits(key, p);
   }
 
   /**
@@ -211,39 +200,6 @@ export class ReplicaDisks {
     return { ok: true, replicas, leaderless };
   }
 
-  #copyOf({ topicId, index: partition }: PartitionImage) {
-    const { copies } = this.replicas.withoutId;
-    const topic = copies.isEmpty ? undefined : this.parts.coordination.image.topicById(topicId)?.name;
-    const path = topic === undefined ? null : copies.pathOf({ topic, topicId, partition });
-    return topic === undefined || path === null ? null : { topic, topicId, partition, path };
-  }
-
-  #admitsBesideCopy(key: string, p: PartitionImage): boolean {
-    const copy = this.#copyOf(p);
-    if (copy === null) return true;
-    if (!this.withholds(p)) {
-      this.#withheld.delete(key);
-      if (!p.isr.includes(this.parts.nodeId) && !p.elr.includes(this.parts.nodeId)) return true;
-      this.#saving = Promise.all([this.#saving, this.replicas.withoutId.copies.retire(copy)]);
-      this.world.own(this.#saving, "retiring a copy without a topic id");
-      return true;
-    }
-    if (this.#withheld.has(key)) return false;
-    this.#withheld.add(key);
-    const replica = this.replicas.get(key);
-    if (replica !== undefined) this.assignments.release(replica);
-    const { topic, partition, topicId, path } = copy;
-    const name = partitionDirName(topic, partition);
-    const isInPlace = this.replicas.withoutId.pathWithRecords(name) !== null;
-    const where = isInPlace || isStray(path) ? path : `the -stray copy of ${path}`;
-    const rename = isInPlace ? "" : `put the directory in the place of ${name}, `;
-    this.world.logger.error(
-      { topic, partition },
-      `${where} has no valid topic id, but may have records that the other replicas lack: this replica is offline while the partition has no leader. If no other replica can lead, and the directory is not left over from a deleted topic with the same name, stop this node, ${rename}write the two lines "version: 0" and "topic_id: ${topicId}" to its ${PARTITION_METADATA}, and start the node. To continue without its records instead, run "kontiki topics give-up ${topic}:${partition}"`,
-    );
-    return false;
-  }
-
   /** @returns the names of the partitions that stay offline, because their log has no valid topic id */
   #awaitTopicIds(image: MetadataImage): ReadonlySet<string> {
     const names = new Set<string>();
@@ -253,7 +209,7 @@ export class ReplicaDisks {
         const name = partitionDirName(topic.name, partition);
         const path = this.replicas.withoutId.pathWithRecords(name);
         const p = path === null ? null : topic.partition(partition);
-        if (p !== null && this.withholds(p)) names.add(name);
+        if (p !== null && this.withheld.has(p)) names.add(name);
         if (p === null || !wasLastEligible(p, this.parts.nodeId)) continue;
         if (!this.isOffline(topic.id, partition)) this.#add({ topicId: topic.id, partition }, []);
         names.add(name);
@@ -326,7 +282,8 @@ export class ReplicaDisks {
   }
 
   #condition(key: string, p: PartitionImage): ReplicaCondition {
-    if (this.#offline.has(key) || this.withholds(p)) return "offline";
+    // A log comparison does not wait for an offline replica, so a withheld one is offline only if none is eligible.
+    if (this.#offline.has(key) || (waitsForEnds(p) && this.withheld.has(p))) return "offline";
     const replica = this.replicas.get(key);
     if (replica === undefined) return this.replicas.waitsForSpace(key) ? "full" : "online";
     return !hasSpace(replica.log) ? "full" : this.#isSlow(replica, p) ? "slow" : "online";

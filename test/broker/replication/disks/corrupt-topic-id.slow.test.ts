@@ -1,14 +1,19 @@
 /** A partition directory is intact, except for the topic id in its `partition.metadata`. */
-import { afterEach, expect, test } from "vitest";
-import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { encodePartitionMetadata, isStray } from "../../../../src/broker/log/files/file-names.js";
 import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js";
+import { IsrProposals } from "../../../../src/broker/replication/leader/isr-proposals.js";
 import { alterPartitionReassignments } from "../../../../src/client/admin/reassignments.js";
 import { deleteRecords } from "../../../../src/client/admin/topics.js";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
+import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
+import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { DiskCluster } from "./stage.js";
 
 const FILE = "/a/t-0/partition.metadata";
+const SEGMENT = "/a/t-0/00000000000000000000.log";
 
 let stage: DiskCluster;
 afterEach(async () => {
@@ -113,8 +118,8 @@ test.each([() => store(""), changeOneCharacter])("one of several replicas is fet
 
 const leader = () => stage.partitions()[0]?.leader;
 const files = (id: number) => stage.cluster.node(id).machine.disk.tree;
-const acceptLoss = () =>
-  stage.withClient(1, (client) =>
+const acceptLoss = (through = 1) =>
+  stage.withClient(through, (client) =>
     giveUp(client, [{ topic: "t", partition: 0 }], { firstOffset: null, ask: () => Promise.resolve(true) }),
   );
 
@@ -166,8 +171,8 @@ test("the loss can be accepted if no replica has a topic id", async () => {
 });
 
 /** Leaves the partition on the two nodes that are not the active controller. @returns its leader and its follower */
-async function startPair(): Promise<readonly [number, number]> {
-  await start(3);
+async function startPair(minIsr = 2): Promise<readonly [number, number]> {
+  await start(3, { "log.dirs": "/a", "min.insync.replicas": String(minIsr) });
   const replicas = [1, 2, 3].filter((id) => id !== stage.replicas(1).parts.coordination.controller);
   await stage.withClient(1, (client) => alterPartitionReassignments(client, [{ topic: "t", partition: 0, replicas }]));
   await stage.until("it has moved", () => stage.partitions()[0]?.replicas.length === 2);
@@ -206,4 +211,92 @@ test("a stray keeps no partition offline after its replica has caught up", async
   stage.sim.network.heal();
   await stage.inSync();
   await stage.expectAllRecords();
+});
+
+/** The follower's copy ends at 60, and its new log at 120. It has not rejoined the ISR. */
+async function fetchPastStray(): Promise<readonly [number, number]> {
+  const [first, second] = await startPair(1);
+  const proposals = vi.spyOn(IsrProposals.prototype, "consider");
+  onTestFinished(() => proposals.mockRestore());
+  store("", second);
+  await stage.restart(second, () => proposals.mockReturnValue());
+  await stage.write();
+  await stage.until("it has passed it", () => [...stage.replicas(second).held].some(({ log }) => log.end === 120));
+  expect(stage.partitions()[0]?.isr).toEqual([first]);
+  await stage.stop();
+  proposals.mockRestore();
+  files(first).removeTree("/a/t-0");
+  return [first, second];
+}
+
+test("a stray keeps no partition offline once the new log has passed it, even outside the ISR", async () => {
+  await fetchPastStray();
+  await startAll([1, 2, 3]);
+  await stage.inSync();
+  await stage.expectAllRecords();
+  expect(stage.lines.filter((line) => line.includes("has no valid topic id, but"))).toEqual([]);
+});
+
+test.each([
+  ["intact", (bytes: Buffer) => bytes],
+  ["corrupt", (bytes: Buffer) => Buffer.from(bytes).fill(0, 0, 100)],
+])("a stray counts while it is longer than the new log, and its first batch is %s", async (_, damage) => {
+  const [, second] = await fetchPastStray();
+  const { disk } = stage.cluster.node(second).machine;
+  const entries = files(second).find("/a");
+  const stray = [...(entries?.kind === "directory" ? entries.entries.keys() : [])].find(isStray);
+  const log = Buffer.from(disk.cached(SEGMENT) ?? []);
+  const later = Buffer.from(buildBatch([{ key: null, value: Buffer.from("120"), timestamp: 0 }]));
+  stampBase(later, 0, {
+    offset: 120,
+    epoch: readBatchHeader(log, splitBatches(log).spans.at(-1)?.position).leaderEpoch,
+  });
+  disk.replaceFile(SEGMENT.replace("t-0", stray ?? ""), damage(Buffer.concat([log, later])));
+  await startAll([1, 2, 3]);
+  await expectNoLeader();
+});
+
+/** The eligible replica has discarded its last batch after a crash, and the other replica's copy has no topic id. */
+async function crashBesideCopy(): Promise<readonly [number, number]> {
+  const [first, second] = await startPair();
+  await stage.write();
+  store("", second);
+  for (const id of [second, first]) {
+    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
+    await stage.sim.sleep(3_000);
+  }
+  const { disk } = stage.cluster.node(first).machine;
+  for (const name of ["kontiki-journal", "kontiki-journal-2"]) files(first).removeTree(`/a/${name}`);
+  disk.replaceFile(SEGMENT, Buffer.from(disk.cached(SEGMENT) ?? []).subarray(0, -5));
+  await startAll([second, first]);
+  return [first, second];
+}
+
+test("a crashed replica that has discarded data waits for a copy without a topic id", async () => {
+  const [, second] = await crashBesideCopy();
+  await stage.sim.sleep(60_000);
+  expect(leader()).toBeNull();
+  await restoreStray(second);
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("that wait ends after five minutes, as for a replica that is down", async () => {
+  const [first] = await crashBesideCopy();
+  await stage.sim.sleep(310_000);
+  expect(leader()).toBe(first);
+  await stage.inSync();
+});
+
+test("the loss can be accepted beside such a copy if the eligible broker is unregistered", async () => {
+  const [first, second] = await startPair();
+  store("", second);
+  for (const id of [second, first]) {
+    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
+    await stage.sim.sleep(3_000);
+  }
+  await startAll([second]);
+  await stage.withClient(second, (client) => unregisterBroker(client, first));
+  await acceptLoss(second);
+  await stage.until("there is a leader", () => leader() !== null);
 });
