@@ -150,6 +150,8 @@ export interface ConditionReport extends TopicIdPartition {
   readonly condition: Exclude<ReplicaCondition, "slow">;
   /** Qualifies "online". This is a separate field, because older controllers cannot store an unknown condition. */
   readonly isSlow?: true;
+  /** Qualifies "offline": the disk works, and has a copy without a topic id. */
+  readonly isWithheld?: true;
   /**
    * The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts.
    */

@@ -16,6 +16,7 @@ export type ReplicaCondition = "online" | "slow" | "full" | "offline";
 const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ");
 const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
 const SLOW = uuid("AAAAAAAAAAAAAAAAAAAAYg");
+const WITHHELD = uuid("AAAAAAAAAAAAAAAAAAAAYQ");
 const CONDITION_IDS = { offline: OFFLINE, full: FULL, slow: SLOW } as const;
 
 /**
@@ -45,7 +46,19 @@ function awaitingCondition(slot: Uuid | undefined): ReplicaCondition | null {
 export function conditionOf(row: Row, id: NodeId): ReplicaCondition {
   const slot = slotOf(row, id);
   if (slot === SLOW) return "slow";
+  if (slot === WITHHELD) return "offline";
   return slot === OFFLINE ? "offline" : slot === FULL ? "full" : (awaitingCondition(slot) ?? "online");
+}
+
+/** Whether the replica is offline only until the operator restores a copy, so that a log comparison waits for it. */
+export function isWithheld(row: Row, id: NodeId): boolean {
+  return slotOf(row, id) === WITHHELD;
+}
+
+/** Keeps the mark of an awaited directory, which takes precedence. */
+export function withWithheld(row: Row, id: NodeId): readonly Uuid[] {
+  if (awaitedDigest(row, id) !== null) return withCondition(row, id, "offline", OFFLINE);
+  return isWithheld(row, id) ? row.directories : withSlot(row, id, WITHHELD);
 }
 
 export function slowReplicas(row: Row): readonly NodeId[] {
@@ -53,7 +66,7 @@ export function slowReplicas(row: Row): readonly NodeId[] {
 }
 
 export function isConditionId(directory: Uuid): boolean {
-  return directory === OFFLINE || directory === FULL || directory === SLOW || awaitingCondition(directory) !== null;
+  return [OFFLINE, FULL, SLOW, WITHHELD].includes(directory) || awaitingCondition(directory) !== null;
 }
 
 /**
@@ -61,7 +74,7 @@ export function isConditionId(directory: Uuid): boolean {
  * @param own one of the broker's real directory ids, which represents "online"
  */
 export function withCondition(row: Row, id: NodeId, condition: ReplicaCondition, own: Uuid): readonly Uuid[] {
-  if (conditionOf(row, id) === condition) return row.directories;
+  if (conditionOf(row, id) === condition && !isWithheld(row, id)) return row.directories;
   const awaited = awaitedDigest(row, id);
   if (awaited !== null) return withAwaited(row, id, condition, awaited);
   return withSlot(row, id, condition === "online" ? own : CONDITION_IDS[condition]);

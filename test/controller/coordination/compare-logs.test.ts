@@ -406,6 +406,40 @@ describe("the only eligible replica is compared with all others after a crash", 
   });
 });
 
+describe("a replica that is withheld for a copy without a topic id", () => {
+  /** Broker 3 is the last in the ISR, and down. Broker 1 has this condition. */
+  function beside(qualifier: { isWithheld?: true }, brokers = ids(1, 3)): Cluster {
+    const cluster = new Cluster(1, 1, brokers);
+    for (const id of brokers) cluster.fence(id);
+    for (const id of brokers.slice(0, -1)) cluster.crash(id);
+    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline", ...qualifier } as const;
+    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
+    return cluster;
+  }
+
+  test("is awaited like one that is down, unlike one on a failed disk", () => {
+    const [withheld, failed] = [beside({ isWithheld: true }), beside({})];
+    for (const cluster of [withheld, failed]) cluster.crash(3, "all");
+    expect([withheld.p.leader, failed.p.leader]).toEqual([null, 3]);
+    const outcomes = [299_999, 300_000].map((waitedMs) => withheld.compare({ 3: [1, 8] }, waitedMs));
+    expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
+  });
+
+  test("is no longer awaited once it is reported as merely offline", () => {
+    const cluster = beside({ isWithheld: true });
+    cluster.crash(3, "all");
+    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline" } as const;
+    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
+    expect(cluster.p.leader).toBe(3);
+  });
+
+  test("is not chosen by an unclean election", () => {
+    const cluster = beside({ isWithheld: true }, ids(1, 2, 3));
+    cluster.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });
+    expect(cluster.p.leader).toBe(2);
+  });
+});
+
 describe("no comparison is needed", () => {
   test("for a replica that was shut down cleanly", () => {
     expect(withLeader().p.leader).toBe(3);

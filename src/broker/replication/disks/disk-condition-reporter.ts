@@ -8,6 +8,7 @@ import { replicationFactor, type PartitionImage } from "../../../controller/meta
 import {
   awaitedDigest,
   conditionOf,
+  isWithheld,
   lacksAwaitedDirectory,
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-disk-condition.js";
@@ -36,7 +37,7 @@ export class DiskConditionReporter {
   constructor(
     readonly world: World,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "nodeId" | "defaults">,
-    readonly actual: (key: string, partition: PartitionImage) => ReplicaCondition,
+    readonly actual: (key: string, partition: PartitionImage) => ReplicaCondition | "withheld",
     readonly directoryOf: (key: string) => Uuid | null,
   ) {
     this.#news = new Signal(world);
@@ -67,6 +68,11 @@ export class DiskConditionReporter {
     const p = known ?? image.topicById(which.topicId)?.partition(which.partition);
     if (p?.replicas.includes(nodeId) !== true) return null;
     const actual = this.actual(key, p);
+    // An older controller stores a withheld replica as offline.
+    if (actual === "withheld")
+      return conditionOf(p, nodeId) === "offline" ? null : { ...which, condition: "offline", isWithheld: true };
+    // An older controller takes the mark for a directory id, so it would ignore "online".
+    if (isWithheld(p, nodeId)) return { ...which, condition: "offline" };
     const condition = actual === "slow" ? "online" : actual;
     const found = condition === "offline" || awaitedDigest(p, nodeId) === null ? null : this.directoryOf(key);
     if (found !== null && !lacksAwaitedDirectory(image, p, nodeId, found)) return { ...which, condition, hasLog: true };

@@ -3,7 +3,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Rejection } from "../../../controller/coordination/admin-command-types.js";
 import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
-import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
@@ -281,9 +281,9 @@ export class ReplicaDisks {
     });
   }
 
-  #condition(key: string, p: PartitionImage): ReplicaCondition {
-    // A log comparison does not wait for an offline replica, so a withheld one is offline only if none is eligible.
-    if (this.#offline.has(key) || (waitsForEnds(p) && this.withheld.has(p))) return "offline";
+  #condition(key: string, p: PartitionImage): ReplicaCondition | "withheld" {
+    if (this.#offline.has(key)) return "offline";
+    if (this.withheld.has(p)) return "withheld";
     const replica = this.replicas.get(key);
     if (replica === undefined) return this.replicas.waitsForSpace(key) ? "full" : "online";
     return !hasSpace(replica.log) ? "full" : this.#isSlow(replica, p) ? "slow" : "online";

@@ -80,7 +80,7 @@ export class UnidentifiedCopies {
    * Whether the replica's new log has all committed records of its copies. A leader has supplied that log, so it has
    * them if it ends no earlier, or in a later leader epoch.
    */
-  async areBehind(which: CopyName, log: Pick<PartitionLog, "end" | "lastEpoch">): Promise<boolean> {
+  async areBehind(which: CopyName, log: PartitionLog["intact"]): Promise<boolean> {
     let count = 0;
     try {
       for (const { disk, path, services } of this.directories.online)

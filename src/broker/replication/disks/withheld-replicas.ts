@@ -1,6 +1,6 @@
 /**
  * Keeps a replica out of elections while an unidentified copy (unidentified-copies.ts) may have records that its log
- * lacks. The controller then waits for its report, which gives the operator time to restore the copy.
+ * lacks. A log comparison waits for it as for a replica that is down, so that the operator can restore the copy.
  */
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import type { World } from "../../../platform/world/world.js";
@@ -37,9 +37,9 @@ export class WithheldReplicas {
     const copy = this.#copyOf(p);
     if (copy === null) return true;
     if (!this.has(p)) {
-      this.#withheld.delete(key);
+      if (p.leader !== null) this.forget(key);
+      else this.#withheld.delete(key);
       if (!p.isr.includes(this.parts.nodeId) && !p.elr.includes(this.parts.nodeId)) return true;
-      this.forget(key);
       this.#own(this.replicas.withoutId.copies.retire(copy), "retiring a copy without a topic id");
       return true;
     }
@@ -74,7 +74,7 @@ export class WithheldReplicas {
 
   /** Both remedies discard the new log, so they are advised only if a copy may have more records. */
   async #compare(key: string, copy: Copy): Promise<void> {
-    const log = this.replicas.logOf(key);
+    const log = this.replicas.logOf(key)?.intact; // a torn write may yet be truncated
     const isAhead = log !== undefined && log.end > 0 && (await this.replicas.withoutId.copies.areBehind(copy, log));
     if (!this.#withheld.has(key)) return;
     if (!isAhead) return this.#advise(copy);
@@ -87,10 +87,10 @@ export class WithheldReplicas {
     const name = partitionDirName(topic, partition);
     const isInPlace = this.replicas.withoutId.pathWithRecords(name) !== null;
     const where = isInPlace || isStray(path) ? path : `the -stray copy of ${path}`;
-    const rename = isInPlace ? "" : `put the directory in the place of ${name}, `;
+    const rename = isInPlace ? "" : `move ${name} out of the log directory, put the copy in its place, `;
     this.world.logger.error(
       { topic, partition },
-      `${where} has no valid topic id, but may have records that the other replicas lack: an election waits for this replica as if it were down. If the partition stays without a leader, and the directory is not left over from a deleted topic with the same name, stop this node, ${rename}write the two lines "version: 0" and "topic_id: ${topicId}" to its ${PARTITION_METADATA}, and start the node. To continue without its records instead, wait about 5 minutes for an eligible replica to lead, or if none can, run "kontiki topics give-up ${topic}:${partition}"`,
+      `${where} has no valid topic id, but may have records that the other replicas lack: this replica is offline while the partition has no leader. An eligible replica that has crashed waits for it for 10 s, or 5 minutes if recovery discarded data. If no other replica leads, and the directory is not left over from a deleted topic with the same name, stop this node, ${rename}write the two lines "version: 0" and "topic_id: ${topicId}" to its ${PARTITION_METADATA}, and start the node. To continue without this replica's records instead, run "kontiki topics give-up ${topic}:${partition}"`,
     );
   }
 }
