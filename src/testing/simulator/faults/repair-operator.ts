@@ -2,12 +2,17 @@
  * A simulated human operator who restores offline log directories, as the broker's log message advises. Once the disk
  * works again, the operator replaces the directory if it is empty, and otherwise restarts the node.
  */
-import { partitionDirName } from "../../../broker/log/files/file-names.js";
+import {
+  decodePartitionMetadata,
+  isStray,
+  PARTITION_METADATA,
+  partitionDirName,
+} from "../../../broker/log/files/file-names.js";
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import { same } from "../../../controller/coordination/decide/partition-change.js";
 import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
-import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
+import { isWithheld, lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../find-active-controller.js";
@@ -33,6 +38,7 @@ export class RepairOperator {
       const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + RETRY_INTERVAL_MS;
       if (!isDue) continue;
       if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
+      if (offlineLogDirs.length === 0) this.#removeAwaitedCopies(node, current);
       const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);
       const { reads, writes, syncs } = machine.disk.faults;
       if (path === undefined || [reads, writes, syncs].includes("fail")) continue;
@@ -62,6 +68,30 @@ export class RepairOperator {
     this.#actedMs.set(current, sim.nowMs);
     sim.say(node.machine.name, () => "the operator accepts the loss of its last eligible replicas");
     current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
+  }
+
+  /**
+   * Removes the copies without a topic id for which an election would wait five minutes, and restarts the node. File
+   * damage leaves an intact replica, so the invariants still verify that no acknowledged record is lost.
+   */
+  #removeAwaitedCopies(node: SimNode, current: Incarnation): void {
+    const { sim } = this.cluster;
+    const { machine, logDirs } = node;
+    const services = current.broker?.services;
+    if (services === undefined || !node.isReady) return;
+    const awaited = [...partitionsOf(services.coordination.image)].filter(
+      ([p]) => p.leader === null && p.unchecked?.hasDiscarded === true && isWithheld(p, services.nodeId),
+    );
+    if (awaited.length === 0) return;
+    this.#actedMs.set(current, sim.nowMs);
+    sim.at(sim.nowMs, () => {
+      if (current.process.ended) return;
+      sim.say(machine.name, () => "the operator removes its copies without a topic id");
+      machine.crash();
+      for (const [p, topic] of awaited)
+        for (const path of logDirs.flatMap((root) => copiesOf(node, root, topic, p)))
+          machine.disk.tree.removeTree(path);
+    });
   }
 
   /**
@@ -128,4 +158,17 @@ export class RepairOperator {
 
 function logsOf({ logDirs, machine }: SimNode, topic: string, { index }: PartitionImage) {
   return logDirs.flatMap((root) => machine.disk.tree.find(`${root}/${partitionDirName(topic, index)}`) ?? []);
+}
+
+/** The paths of the partition's directories, including strays, that lack its topic id. */
+function copiesOf({ machine: { disk } }: SimNode, root: string, topic: string, p: PartitionImage): readonly string[] {
+  const parent = disk.tree.find(root);
+  const own = partitionDirName(topic, p.index);
+  return [...(parent?.kind === "directory" ? parent.entries.keys() : [])]
+    .filter((name) => name === own || (isStray(name) && name.startsWith(`${own}.`)))
+    .map((name) => `${root}/${name}`)
+    .filter((path) => {
+      const metadata = disk.cached(`${path}/${PARTITION_METADATA}`);
+      return metadata === null || decodePartitionMetadata(metadata) !== p.topicId;
+    });
 }

@@ -8,6 +8,7 @@ import { deleteRecords } from "../../../../src/client/admin/topics.js";
 import { uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
+import { RepairOperator } from "../../../../src/testing/simulator/faults/repair-operator.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { DiskCluster } from "./stage.js";
@@ -256,6 +257,15 @@ test.each([
   await expectNoLeader();
 });
 
+test("a stray counts while the new log is corrupt below the stray's end", async () => {
+  const [, second] = await fetchPastStray();
+  const { disk } = stage.cluster.node(second).machine;
+  disk.replaceFile(SEGMENT, Buffer.from(disk.cached(SEGMENT) ?? []).fill(0, 0, 100));
+  files(second).removeTree("/a/t-0/leader-epoch-checkpoint"); // so that recovery reads the batches
+  await startAll([1, 2, 3]);
+  await expectNoLeader();
+});
+
 /** The eligible replica has discarded its last batch after a crash, and the other replica's copy has no topic id. */
 async function crashBesideCopy(): Promise<readonly [number, number]> {
   const [first, second] = await startPair();
@@ -275,7 +285,7 @@ async function crashBesideCopy(): Promise<readonly [number, number]> {
 test("a crashed replica that has discarded data waits for a copy without a topic id", async () => {
   const [, second] = await crashBesideCopy();
   await stage.sim.sleep(60_000);
-  expect(leader()).toBeNull();
+  expect([leader(), stage.withCondition(second, "offline")]).toEqual([null, [0]]);
   await restoreStray(second);
   await stage.inSync();
   await stage.expectAllRecords();
@@ -283,9 +293,22 @@ test("a crashed replica that has discarded data waits for a copy without a topic
 
 test("that wait ends after five minutes, as for a replica that is down", async () => {
   const [first] = await crashBesideCopy();
-  await stage.sim.sleep(310_000);
+  await stage.sim.sleep(300_000);
   expect(leader()).toBe(first);
   await stage.inSync();
+});
+
+test("that wait ends once the simulator's operator has removed the copy", async () => {
+  const [first, second] = await crashBesideCopy();
+  new RepairOperator(stage.cluster, { isCorrupt: () => false } as never).inspect();
+  await stage.inSync();
+  expect([leader(), await strays(second)]).toEqual([first, []]);
+});
+
+test("that wait ends if the loss is accepted", async () => {
+  const [first] = await crashBesideCopy();
+  await acceptLoss();
+  await stage.until("the crashed replica leads", () => leader() === first);
 });
 
 test("the loss can be accepted beside such a copy if the eligible broker is unregistered", async () => {
