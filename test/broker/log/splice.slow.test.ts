@@ -184,7 +184,7 @@ test("a flipped bit does not raise the end of a compacted log that was catching 
   expect((await openLog(await new Incarnation(disk).open(), { cleanupCompact: true })).end).toBe(1);
 });
 
-test("an interrupted repair of the oldest segment leaves a file, so that 0.5.0 would not move the log start", async () => {
+async function afterInterruptedRepair() {
   const model = await modelOf("plain", "clean stop");
   const { path } = model.batches[0] as Batch;
   const disk = model.disk.afterPowerLoss("everything");
@@ -194,10 +194,22 @@ test("an interrupted repair of the oldest segment leaves a file, so that 0.5.0 w
     yield await Promise.reject(new Error("interrupted"));
   }
   await expect(log.repair.splice(0, failing)).rejects.toThrow("interrupted");
+  return { model, path, disk, log, life };
+}
+
+test("an interrupted repair of the oldest segment leaves a file, so that 0.5.0 would not move the log start", async () => {
+  const { model, path, disk, life } = await afterInterruptedRepair();
   life.kill();
   const after = disk.afterPowerLoss("nothing");
   expect(after.file(path)).toHaveLength(0);
   const again = await opened(model, after);
   await repair(again.log, model);
   expectAsWritten(again.log, model, "after the restart");
+});
+
+test.each([0, 100])("the log start passes a missing segment, whose file now has %i bytes", async (bytes) => {
+  const { path, disk, log } = await afterInterruptedRepair();
+  disk.damage(path, () => Buffer.alloc(bytes));
+  await log.deleteBelow(offset(log.segments[1]?.base ?? 0));
+  expect(disk.node(path) ? disk.file(path).length : "deleted").toBe(bytes === 0 ? "deleted" : bytes);
 });

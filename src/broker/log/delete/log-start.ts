@@ -11,7 +11,7 @@ import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-dis
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
-import { parsePartitionDirName } from "../files/file-names.js";
+import { parsePartitionDirName, segmentName } from "../files/file-names.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
@@ -198,14 +198,20 @@ export class LogStart {
       this.state.untrackFile(segment.file);
       if (!this.#isCovered(segment)) await this.#markStart(segment);
       if (this.state.abandoned) continue;
-      // An operator may have restored a missing file meanwhile.
-      if (segment.file.isMissing) continue;
+      // An operator may have restored a missing file meanwhile. An empty one is left from a repair (`reserveName`).
+      if (segment.file.isMissing && !(await this.#isEmptyFile(segment))) continue;
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
       // If a crash restored this segment but not its successor, the log would have a gap.
       if (!this.#isCovered(segment) && !this.state.abandoned) await this.#syncDirectory();
     }
     // Later snapshots stay: if the saved log start is lost, recovery begins with the oldest segment on disk.
     if (removedEnd > 0 && !this.state.abandoned) await this.files.removeSnapshots((at) => at < removedEnd);
+  }
+
+  async #isEmptyFile({ base }: Segment): Promise<boolean> {
+    const wanted = segmentName(base, "log");
+    const [entry] = await this.services.disk.list(this.files.directory, (name) => name === wanted);
+    return entry?.bytes === 0 && !this.state.abandoned;
   }
 
   /** Whether recovery would know that the segment was deleted. */
