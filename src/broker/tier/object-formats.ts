@@ -120,11 +120,14 @@ export function spanOf(parts: readonly Span[]): Span {
   return span;
 }
 
-/** Ends a segment or a block at `end`. Its size is then unknown, and omitting it only retains more. */
+/**
+ * Ends a segment or a block at `end`. Its size is then unknown, and a low one only retains more. It is not 0, because
+ * a rebuild would then take the loss of this segment for a gap of compaction (rebuild-list.ts).
+ */
 export function cutSegment<T extends Span>(segment: T, end: number): T {
   return segment.next <= end
     ? segment
-    : { ...segment, next: end, recordsEnd: Math.min(segment.recordsEnd, end), bytes: 0 };
+    : { ...segment, next: end, recordsEnd: Math.min(segment.recordsEnd, end), bytes: 1 };
 }
 
 /** The checksum covers the key, so that an object is never mistaken for another. */

@@ -189,7 +189,8 @@ test("a manifest is rebuilt while the bucket still has segments that were upload
   expect(await stage.read()).toEqual(range(0, 13));
 });
 
-test("a segment that was cut to upload its remainder again does not make older records expire", async () => {
+/** The segment [4, 8) has lost its data, and is cut at 5, where the log of the leader starts. */
+async function withCutSegment() {
   const stage = await TieredStage.make(KEPT, [1, 2]);
   await uploaded(stage, 5);
   await stage.replica(2).log.closeSegment();
@@ -199,6 +200,11 @@ test("a segment that was cut to upload its remainder again does not make older r
   await stage.moveTo(2);
   damage(stage, stage.keys(".log").slice(1, 2), "remove");
   await stage.sim.sleep(20_000); // an audit finds the loss
+  return { stage, bytes };
+}
+
+test("a segment that was cut to upload its remainder again does not make older records expire", async () => {
+  const { stage, bytes } = await withCutSegment();
   // Without its first segment, the partition has 9 of 13 records.
   await stage.alter({ "retention.bytes": String(Math.round((bytes * 10) / 13)) });
   await stage.sim.sleep(5_000);
@@ -315,6 +321,18 @@ test("a rebuild does not mistake a lost segment for a gap of compaction", async 
   const index = stage.keys(".index")[0] ?? "";
   await expectStoppedRebuild(stage, [index, index.replace(".index", ".0.log")]);
   expect(problemOf(stage)?.detail).toContain("restore the lost objects, including the manifest");
+});
+
+test("a rebuild does not mistake a lost segment that was cut for a gap of compaction", async () => {
+  const { stage } = await withCutSegment();
+  const { generation } = stage.row;
+  const lost = [...stage.keys(".manifest").slice(-1), ...stage.keys(".index").slice(1, 2)];
+  stage.cluster.node(1).stop();
+  await stage.until("it has stopped", () => !stage.cluster.node(1).isUp);
+  await restartLeader(stage, lost);
+  await stage.sim.sleep(20_000);
+  expect(stage.row.generation).toBe(generation);
+  expect(problemOf(stage)).toMatchObject({ code: "object-lost", lostEnd: 5 });
 });
 
 test("a lost page below the local log is rebuilt once a read has missed it", async () => {
