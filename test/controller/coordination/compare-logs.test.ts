@@ -13,11 +13,12 @@ import { compareLogs } from "../../../src/controller/coordination/decide/compare
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
 import type { ReportedEnd } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
-import { topicRules } from "../../../src/controller/coordination/decide/partition-change.js";
+import { changed, topicRules } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { DEFAULT_FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { awaitedDigest, digestOf, withAwaited } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
 import { ids, Model } from "./model.js";
 
@@ -423,6 +424,20 @@ describe("a replica that is withheld for a copy without a topic id", () => {
     expect([withheld.p.leader, failed.p.leader]).toEqual([null, 3]);
     const outcomes = [299_999, 300_000].map((waitedMs) => withheld.compare({ 3: [1, 8] }, waitedMs));
     expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
+  });
+
+  test("is awaited even if it has the mark of a missing log directory", () => {
+    const cluster = beside({ isWithheld: true });
+    const { topicId, isr, elr, leader } = cluster.p;
+    const directories = withAwaited(cluster.p, nodeId(1), "online", digestOf(cluster.p.directories));
+    const row = changed(cluster.p, { isr, elr, leader, directories });
+    cluster.commit([{ kind: "partitions-changed", topicId, rows: row === null ? [] : [row] }]);
+    const report = { topicId, partition: 0, condition: "offline", isWithheld: true } as const;
+    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
+    expect(awaitedDigest(cluster.p, nodeId(1))).not.toBeNull();
+    cluster.crash(3, "all");
+    expect(cluster.p.leader).toBeNull();
+    expect(cluster.compare({ 3: [1, 8] }, 300_000)).toBe("3 after the timeout");
   });
 
   test("is no longer awaited once it is reported as merely offline", () => {

@@ -7,6 +7,7 @@ import { mustLeave } from "../../../controller/coordination/decide/replica-disk-
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
+  awaitsOperator,
   conditionOf,
   isWithheld,
   lacksAwaitedDirectory,
@@ -68,9 +69,9 @@ export class DiskConditionReporter {
     const p = known ?? image.topicById(which.topicId)?.partition(which.partition);
     if (p?.replicas.includes(nodeId) !== true) return null;
     const actual = this.actual(key, p);
-    // An older controller stores a withheld replica as offline.
+    // An older controller stores a withheld replica as merely offline, so the report is repeated for its successor.
     if (actual === "withheld")
-      return conditionOf(p, nodeId) === "offline" ? null : { ...which, condition: "offline", isWithheld: true };
+      return awaitsOperator(p, nodeId) ? null : { ...which, condition: "offline", isWithheld: true };
     // An older controller takes the mark for a directory id, so it would ignore "online".
     if (isWithheld(p, nodeId)) return { ...which, condition: "offline" };
     const condition = actual === "slow" ? "online" : actual;

@@ -5,7 +5,9 @@ import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js"
 import { IsrProposals } from "../../../../src/broker/replication/leader/isr-proposals.js";
 import { alterPartitionReassignments } from "../../../../src/client/admin/reassignments.js";
 import { deleteRecords } from "../../../../src/client/admin/topics.js";
-import { uuid } from "../../../../src/platform/base/branded-id-types.js";
+import { BrokerSessionClient } from "../../../../src/controller/coordination/broker-session-client.js";
+import { isWithheld } from "../../../../src/controller/metadata/replica-disk-condition.js";
+import { nodeId, uuid } from "../../../../src/platform/base/branded-id-types.js";
 import { readBatchHeader, splitBatches, stampBase } from "../../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
 import { RepairOperator } from "../../../../src/testing/simulator/faults/repair-operator.js";
@@ -322,4 +324,26 @@ test("the loss can be accepted beside such a copy if the eligible broker is unre
   await stage.withClient(second, (client) => unregisterBroker(client, first));
   await acceptLoss(second);
   await stage.until("there is a leader", () => leader() !== null);
+});
+
+test("the copy is reported again if a controller of 0.5.0 has stored its replica as merely offline", async () => {
+  let isOld = true;
+  const { prototype } = BrokerSessionClient;
+  const report = Reflect.get(prototype, "reportConditions");
+  const spy = vi.spyOn(prototype, "reportConditions").mockImplementation(function (this: BrokerSessionClient, reports) {
+    return report.call(this, isOld ? reports.map(({ isWithheld: _, ...known }) => known) : reports);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const [first, second] = await startPair();
+  store("", second);
+  for (const id of [second, first]) {
+    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
+    await stage.sim.sleep(3_000);
+  }
+  await startAll([second]);
+  await stage.until("the replica is offline", () => stage.withCondition(second, "offline").length > 0);
+  const isMarked = () => stage.partitions().some((p) => isWithheld(p, nodeId(second)));
+  expect(isMarked()).toBe(false);
+  isOld = false;
+  await stage.until("the replica is withheld", isMarked);
 });
