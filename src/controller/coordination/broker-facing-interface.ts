@@ -153,6 +153,11 @@ export interface ConditionReport extends TopicIdPartition {
   /** Qualifies "offline": the disk works, and has a copy without a topic id. */
   readonly isWithheld?: true;
   /**
+   * Turns "offline" into "online" for a replica that was withheld. An older controller takes that mark for a directory
+   * id, so only "offline" makes it clear the mark. A newer one must not store that: it would end a log comparison.
+   */
+  readonly isReleased?: true;
+  /**
    * The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts.
    */
   readonly hasLog?: true;

@@ -448,6 +448,14 @@ describe("a replica that is withheld for a copy without a topic id", () => {
     expect(cluster.p.leader).toBe(3);
   });
 
+  test("is compared once it is released", () => {
+    const cluster = beside({ isWithheld: true });
+    cluster.crash(3, "all");
+    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline", isReleased: true } as const;
+    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
+    expect(cluster.compare({ 1: [1, 9], 3: [1, 8] })).toBe("1");
+  });
+
   test("is not chosen by an unclean election", () => {
     const cluster = beside({ isWithheld: true }, ids(1, 2, 3));
     cluster.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });

@@ -72,8 +72,8 @@ export class DiskConditionReporter {
     // An older controller stores a withheld replica as merely offline, so the report is repeated for its successor.
     if (actual === "withheld")
       return awaitsOperator(p, nodeId) ? null : { ...which, condition: "offline", isWithheld: true };
-    // An older controller takes the mark for a directory id, so it would ignore "online".
-    if (isWithheld(p, nodeId)) return { ...which, condition: "offline" };
+    if (isWithheld(p, nodeId))
+      return { ...which, condition: "offline", ...(actual !== "offline" && { isReleased: true }) };
     const condition = actual === "slow" ? "online" : actual;
     const found = condition === "offline" || awaitedDigest(p, nodeId) === null ? null : this.directoryOf(key);
     if (found !== null && !lacksAwaitedDirectory(image, p, nodeId, found)) return { ...which, condition, hasLog: true };

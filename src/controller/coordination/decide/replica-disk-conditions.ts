@@ -95,14 +95,14 @@ function reported(
   image: ClusterImage,
   before: PartitionImage,
   from: NodeId,
-  { condition, isSlow, isWithheld, hasLog }: ConditionReport,
+  { condition, isSlow, isWithheld, isReleased, hasLog }: ConditionReport,
   rules: TopicRules,
 ): PartitionChange | null {
   const own = image.broker(from)?.directories[0] ?? NO_UUID;
   const row = hasLog === true ? { ...before, directories: withoutAwaited(before, from, own) } : before;
   const becomesSlow = isSlow === true && condition === "online" && awaitedDigest(row, from) === null;
-  const directories =
-    isWithheld === true ? withWithheld(row, from) : withCondition(row, from, becomesSlow ? "slow" : condition, own);
+  const stored = isReleased === true ? "online" : becomesSlow ? "slow" : condition;
+  const directories = isWithheld === true ? withWithheld(row, from) : withCondition(row, from, stored, own);
   const minIsr = rules.minIsr(before);
   let p = { ...before, directories };
   for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };

@@ -268,18 +268,26 @@ test("a stray counts while the new log is corrupt below the stray's end", async 
   await expectNoLeader();
 });
 
+async function crashInTurn(ids: readonly number[]): Promise<void> {
+  for (const id of ids) {
+    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
+    await stage.sim.sleep(3_000);
+  }
+}
+
+function tearLastBatch(id: number): void {
+  const { disk } = stage.cluster.node(id).machine;
+  for (const name of ["kontiki-journal", "kontiki-journal-2"]) files(id).removeTree(`/a/${name}`);
+  disk.replaceFile(SEGMENT, Buffer.from(disk.cached(SEGMENT) ?? []).subarray(0, -5));
+}
+
 /** The eligible replica has discarded its last batch after a crash, and the other replica's copy has no topic id. */
 async function crashBesideCopy(): Promise<readonly [number, number]> {
   const [first, second] = await startPair();
   await stage.write();
   store("", second);
-  for (const id of [second, first]) {
-    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
-    await stage.sim.sleep(3_000);
-  }
-  const { disk } = stage.cluster.node(first).machine;
-  for (const name of ["kontiki-journal", "kontiki-journal-2"]) files(first).removeTree(`/a/${name}`);
-  disk.replaceFile(SEGMENT, Buffer.from(disk.cached(SEGMENT) ?? []).subarray(0, -5));
+  await crashInTurn([second, first]);
+  tearLastBatch(first);
   await startAll([second, first]);
   return [first, second];
 }
@@ -316,10 +324,7 @@ test("that wait ends if the loss is accepted", async () => {
 test("the loss can be accepted beside such a copy if the eligible broker is unregistered", async () => {
   const [first, second] = await startPair();
   store("", second);
-  for (const id of [second, first]) {
-    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
-    await stage.sim.sleep(3_000);
-  }
+  await crashInTurn([second, first]);
   await startAll([second]);
   await stage.withClient(second, (client) => unregisterBroker(client, first));
   await acceptLoss(second);
@@ -336,14 +341,51 @@ test("the copy is reported again if a controller of 0.5.0 has stored its replica
   onTestFinished(() => spy.mockRestore());
   const [first, second] = await startPair();
   store("", second);
-  for (const id of [second, first]) {
-    Object.assign(stage.cluster.node(id), { wanted: false }).machine.crash();
-    await stage.sim.sleep(3_000);
-  }
+  await crashInTurn([second, first]);
   await startAll([second]);
   await stage.until("the replica is offline", () => stage.withCondition(second, "offline").length > 0);
   const isMarked = () => stage.partitions().some((p) => isWithheld(p, nodeId(second)));
   expect(isMarked()).toBe(false);
   isOld = false;
   await stage.until("the replica is withheld", isMarked);
+});
+
+test.each([1, 2])("a crashed replica is compared with a log that has passed its stray (min ISR %i)", async (minIsr) => {
+  const [first, second] = await startPair(minIsr);
+  await stage.write();
+  const proposals = vi.spyOn(IsrProposals.prototype, "consider");
+  onTestFinished(() => proposals.mockRestore());
+  store("", second);
+  await stage.restart(second, () => proposals.mockReturnValue());
+  await stage.until("it has refetched", () => [...stage.replicas(second).held].some(({ log }) => log.end === 120));
+  await stage.sim.sleep(1_000);
+  await crashInTurn([second, first]);
+  proposals.mockRestore();
+  for (const name of ["recovery-point", "replication"]) files(first).removeTree(`/a/${name}-offset-checkpoint`);
+  tearLastBatch(first);
+  await startAll([first]);
+  expect(leader()).toBeNull();
+  stage.cluster.node(second).start();
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("a controller of 0.5.0 clears the mark of a replica that is no longer withheld", async () => {
+  const { prototype } = BrokerSessionClient;
+  const report = Reflect.get(prototype, "reportConditions");
+  const [, second] = await crashBesideCopy();
+  const isMarked = () => stage.partitions().some((p) => isWithheld(p, nodeId(second)));
+  await stage.until("the replica is withheld", isMarked);
+  // That controller takes the mark for a directory id, so "online" changes nothing.
+  const spy = vi.spyOn(prototype, "reportConditions").mockImplementation(function (this: BrokerSessionClient, reports) {
+    const changes = reports.filter(({ condition }) => condition !== "online" || !isMarked());
+    return report.call(
+      this,
+      changes.map(({ isReleased: _, ...known }) => known),
+    );
+  });
+  onTestFinished(() => spy.mockRestore());
+  await stage.sim.sleep(300_000);
+  await stage.inSync();
+  expect(isMarked()).toBe(false);
 });
