@@ -189,6 +189,8 @@ export class Client {
             command: ["/usr/bin/node", "/client/client.mjs"],
             imagePullPolicy: IMAGE.pullPolicy,
             securityContext: POD_SECURITY.container,
+            // Without a request, a pod gets so little CPU on a busy machine that its connections time out.
+            resources: { requests: { cpu: "50m" } },
             env: Object.entries(env).map(([key, value]) => ({ name: key, value: String(value) })),
             volumeMounts: [
               { name: "client", mountPath: "/client" },
