@@ -31,7 +31,10 @@ const FORMER_SETS_MAX = 16;
 
 /** How a registration's directories differ from those of the broker's previous one. */
 export class DirectoryChange {
-  /** Whether all of the previous directories are missing. */
+  /**
+   * Whether all of the previous directories are missing, and the new ones were never used next to them. If two disks
+   * fail in turn, the one that has returned may have complete logs, which the broker checks as after any other change.
+   */
   readonly isWiped: boolean;
   /** The digest of the previous directories if one has disappeared; null if none has, or below feature level 6. */
   readonly gone: Uuid | null;
@@ -46,7 +49,9 @@ export class DirectoryChange {
     const old = image.broker(ask.nodeId);
     const before = old?.directories ?? [];
     const gone = before.filter((id) => !ask.directories.includes(id));
-    this.isWiped = old !== null && gone.length === before.length;
+    const hasBoth = (set: readonly Uuid[]) =>
+      [before, ask.directories].every((ids) => ids.some((id) => set.includes(id)));
+    this.isWiped = old !== null && ![before, ...(old.formerDirectories ?? [])].some(hasBoth);
     const isRecorded = image.featureLevel >= MISSING_LOGS_LEVEL && before.length > 0;
     this.gone = isRecorded && gone.length > 0 ? digestOf(before) : null;
     const sets = isRecorded ? [before, ...(old?.formerDirectories ?? [])] : [];

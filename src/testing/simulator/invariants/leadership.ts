@@ -163,11 +163,15 @@ export const lostLogLeavesIsr: Invariant = {
       const before = lost.get(ask.incarnation);
       lost.set(ask.incarnation, new Set(before === undefined ? reported : reported.filter((key) => before.has(key))));
     });
+    /** Directories that were registered together. One that returns while the other has failed is not a new disk. */
+    const together = new Set<string>();
+    const pairs = (a: readonly Uuid[], b: readonly Uuid[]) => a.flatMap((one) => b.map((other) => `${one}/${other}`));
     metadata.onRecord.on(({ record, position, image }) => {
       if (record.kind !== "broker-registered") return;
       const { id } = record;
       const old = image.broker(id);
-      const renewed = old !== null && !old.directories.some((directory) => record.directories.includes(directory));
+      for (const pair of pairs(old?.directories ?? [], old?.directories ?? [])) together.add(pair);
+      const renewed = old !== null && !pairs(old.directories, record.directories).some((pair) => together.has(pair));
       const reported = lost.get(record.incarnation);
       if (!renewed && (reported?.size ?? 0) === 0) return;
       for (const [{ topicId, index, isr, elr }, topic] of partitionsOf(image)) {

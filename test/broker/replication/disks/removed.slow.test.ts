@@ -131,6 +131,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     ["returns to its old disk", ["/data/typo"], [["/b"]]],
     ["starts on a third disk, and then on its old one", ["/data/typo"], [["/data/third"], ["/b"]]],
     ["swaps one directory for its old one", ["/a", "/data/typo"], [["/a", "/b"]]],
+    ["uses each of its two directories alone", ["/a"], [["/b"]]],
     ["removes one directory, and then adds its old one", ["/a", "/data/typo"], [["/a"], ["/a", "/b"]]],
   ])(
     "an outdated log does not count as the last replica if the broker %s",
@@ -220,6 +221,16 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     }
     await restartAll(["/a", "/b", "/data/typo"]);
     await stage.inSync();
+    await stage.expectAllRecords();
+  });
+
+  test("the last in-sync replica leads once its disk is back, even if the broker's other disk is missing then", async () => {
+    await start(3, 3, { "min.insync.replicas": "2", "cordoned.log.dirs": "/a" });
+    let mount = (): void => undefined;
+    for (const id of [3, 2, 1]) await stage.restart(id, () => (mount = stage.unmount(id, "/b")));
+    await expectLeaderless([0, 1, 2, 3, 4, 5]);
+    await stage.restart(1, () => [mount(), stage.unmount(1, "/a")]);
+    await stage.until("it leads", () => stage.partitions().every(({ leader }) => leader === 1));
     await stage.expectAllRecords();
   });
 
