@@ -50,18 +50,13 @@ export function conditionOf(row: Row, id: NodeId): ReplicaCondition {
   return slot === OFFLINE ? "offline" : slot === FULL ? "full" : (awaitingCondition(slot) ?? "online");
 }
 
+/** Whether the replica is offline only until the operator restores a copy, so that a log comparison waits for it. */
 export function isWithheld(row: Row, id: NodeId): boolean {
   return slotOf(row, id) === WITHHELD;
 }
 
-/** Whether the replica is offline until the operator restores a copy or a directory. A log comparison waits for it. */
-export function awaitsOperator(row: Row, id: NodeId): boolean {
-  return isWithheld(row, id) || awaitingCondition(slotOf(row, id)) === "offline";
-}
-
-/** Keeps the mark of an awaited directory, which takes precedence. */
+/** Replaces the mark of an awaited directory, as a registration would: a withheld replica is never eligible. */
 export function withWithheld(row: Row, id: NodeId): readonly Uuid[] {
-  if (awaitedDigest(row, id) !== null) return withCondition(row, id, "offline", OFFLINE);
   return isWithheld(row, id) ? row.directories : withSlot(row, id, WITHHELD);
 }
 

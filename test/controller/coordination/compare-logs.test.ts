@@ -18,7 +18,7 @@ import { decideConditions } from "../../../src/controller/coordination/decide/re
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
 import { DEFAULT_FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
-import { awaitedDigest, digestOf, withAwaited } from "../../../src/controller/metadata/replica-disk-condition.js";
+import { digestOf, withAwaited } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
 import { ids, Model } from "./model.js";
 
@@ -426,18 +426,16 @@ describe("a replica that is withheld for a copy without a topic id", () => {
     expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
   });
 
-  test("is awaited even if it has the mark of a missing log directory", () => {
+  test.each([true, false])("replaces the mark of a missing log directory (withheld: %s)", (isWithheld) => {
     const cluster = beside({ isWithheld: true });
     const { topicId, isr, elr, leader } = cluster.p;
     const directories = withAwaited(cluster.p, nodeId(1), "online", digestOf(cluster.p.directories));
     const row = changed(cluster.p, { isr, elr, leader, directories });
     cluster.commit([{ kind: "partitions-changed", topicId, rows: row === null ? [] : [row] }]);
-    const report = { topicId, partition: 0, condition: "offline", isWithheld: true } as const;
+    const report = { topicId, partition: 0, condition: "offline", ...(isWithheld && { isWithheld }) } as const;
     cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
-    expect(awaitedDigest(cluster.p, nodeId(1))).not.toBeNull();
     cluster.crash(3, "all");
-    expect(cluster.p.leader).toBeNull();
-    expect(cluster.compare({ 3: [1, 8] }, 300_000)).toBe("3 after the timeout");
+    expect(cluster.p.leader).toBe(isWithheld ? null : 3);
   });
 
   test("is no longer awaited once it is reported as merely offline", () => {

@@ -7,7 +7,6 @@ import { mustLeave } from "../../../controller/coordination/decide/replica-disk-
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
-  awaitsOperator,
   conditionOf,
   isWithheld,
   lacksAwaitedDirectory,
@@ -71,7 +70,7 @@ export class DiskConditionReporter {
     const actual = this.actual(key, p);
     // An older controller stores a withheld replica as merely offline, so the report is repeated for its successor.
     if (actual === "withheld")
-      return awaitsOperator(p, nodeId) ? null : { ...which, condition: "offline", isWithheld: true };
+      return isWithheld(p, nodeId) ? null : { ...which, condition: "offline", isWithheld: true };
     if (isWithheld(p, nodeId))
       return { ...which, condition: "offline", ...(actual !== "offline" && { isReleased: true }) };
     const condition = actual === "slow" ? "online" : actual;

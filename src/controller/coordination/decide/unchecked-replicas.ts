@@ -13,7 +13,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { uncheckedReplicas, type PartitionImage, type UncheckedReplicas } from "../../metadata/image-interfaces.js";
 import { REPLICA_REPAIR_LEVEL } from "../../metadata/records.js";
-import { awaitsOperator, conditionOf } from "../../metadata/replica-disk-condition.js";
+import { conditionOf, isWithheld } from "../../metadata/replica-disk-condition.js";
 
 type Eligibility = Pick<PartitionImage, "isr" | "elr" | "leader">;
 
@@ -87,6 +87,6 @@ export function eligiblePeers(image: ClusterImage, p: PartitionImage, id: NodeId
 export function canReportEnd(image: ClusterImage, p: PartitionImage, id: NodeId): boolean {
   const broker = image.broker(id);
   if (broker === null || broker.unregistered === true) return false;
-  if (conditionOf(p, id) === "offline" && !awaitsOperator(p, id)) return false;
+  if (conditionOf(p, id) === "offline" && !isWithheld(p, id)) return false;
   return broker.features.max >= REPLICA_REPAIR_LEVEL;
 }
