@@ -48,7 +48,8 @@ export function restartFollower(
   const error = tiered === null ? "OFFSET_OUT_OF_RANGE" : MOVED;
   if (tiered === null && log.producers.count === 0 && !lacksProducers) return failed(error, null, { replica });
   const at = tiered ?? log.visibleStart;
-  const point = maxBytes > 0 ? points.take(replica, at) : null;
+  const oldest = tiered === null ? at : Math.max(log.start, (replica.tier?.row.start ?? 0) + 1);
+  const point = maxBytes > 0 ? points.take(replica, at, oldest) : null;
   // Without a point and a log start offset, the follower asks again.
   if (point === null) return failed(error, null);
   return { ...failed(error, null, { replica }), plan: planOf(inMemory([point], at, at), at, false) };

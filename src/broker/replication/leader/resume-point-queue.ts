@@ -38,12 +38,15 @@ export class ResumePointQueue {
     readonly directories: Pick<LogDirectories, "attend">,
   ) {}
 
-  /** @returns the encoded point, or null if it is not ready yet */
-  take(replica: Replica, offset: number): Uint8Array | null {
+  /**
+   * @param oldest the lowest offset that is good enough, because `offset` may advance between any two fetches
+   * @returns the encoded point, or null if it is not ready yet
+   */
+  take(replica: Replica, offset: number, oldest = offset): Uint8Array | null {
     const { role } = replica;
     const ready = this.#ready.get(replica);
     const isOwn = ready?.role === role;
-    const bytes = isOwn && ready.offset === offset ? ready.bytes : null;
+    const bytes = isOwn && oldest <= ready.offset && ready.offset <= offset ? ready.bytes : null;
     // If the log start has passed the last point, it might also pass each further replay.
     if (bytes === null && !this.#wanted.has(replica)) this.#wanted.set(replica, { role, offset, mayReplay: !isOwn });
     this.#discard(replica);
