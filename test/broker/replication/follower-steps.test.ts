@@ -136,6 +136,12 @@ describe("a log with corruption at its readable end and more data after it", () 
 describe("a batch that contains the leader's log start offset arrives whole", () => {
   test.each([
     ["an empty log restarts at that batch", log(20, 20, []), 17, { do: "start-within-batch" }],
+    [
+      "a corrupt log is emptied first",
+      { ...log(20, 20, []), isCorrupt: true, isElectable: false },
+      17,
+      { do: "set-aside", from: 20 },
+    ],
     ["a batch at the end of an empty log is appended", log(20, 20, []), 20, { do: "append" }],
     ["a non-empty log accepts no batch that it did not request", log(10, 20, [[1, 10]]), 17, { do: "append" }],
   ])("%s", (_, ours, first, step) => expect(onReply(ours, reply({ first, logStart: ours.start }))).toEqual(step));

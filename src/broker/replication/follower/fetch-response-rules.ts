@@ -82,7 +82,9 @@ function stepFor(log: FollowerLog, reply: LeaderReply): FollowerStep {
   if (firstEpoch !== null && firstEpoch >= 0 && firstEpoch < log.lastEpoch)
     return { do: "set-aside", from: Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)) };
   // DeleteRecords may move the log start offset into a batch, but batches are sent whole (KAFKA-6975).
-  if (log.start === log.end && reply.first !== null && reply.first < log.start) return { do: "start-within-batch" };
+  // A corrupt log is emptied first, because only then can its repair restore the producer state that this step needs.
+  const isEmpty = log.start === log.end && !log.isCorrupt;
+  if (isEmpty && reply.first !== null && reply.first < log.start) return { do: "start-within-batch" };
   // Other partitions may have filled the response, so an empty result does not prove that the leader can read the
   // records.
   return log.isCorrupt && (reply.first !== null || reply.highWatermark <= log.end)
