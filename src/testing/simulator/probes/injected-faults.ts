@@ -2,6 +2,8 @@
  * The faults that have taken effect on each node, according to the simulated machines. A node's report of lost records
  * or a bad disk is accepted only if a fault recorded here explains it.
  */
+import { partitionDirName } from "../../../broker/log/files/file-names.js";
+import { MOVING_IN } from "../../../broker/log/move/move-names.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { partitionsOf } from "../find-active-controller.js";
@@ -113,6 +115,7 @@ export class InjectedFaults {
       );
     // A leader hands over if it has no space to fetch them again.
     if (this.deletedUnsavedBelow(node, partition) > 0) return this.#grant("lost-records", node, true);
+    if (this.#hasFailedInMove(node, topic, partition)) return this.#grant("lost-records", node, true);
     // A power loss can keep a later unsynced batch and drop an earlier one, which looks like corruption.
     if (this.#had(node, ["page-lost"]) && this.#torn.get(facts)?.has(node) === true)
       return this.#grant("torn-write", node, true);
@@ -144,6 +147,16 @@ export class InjectedFaults {
   #hadLoss(node: number, topic: string, facts: PartitionBatches | undefined, since?: Registration): boolean {
     if (this.run.isCorrupt(node) || this.#had(node, DESTRUCTIVE, since)) return true;
     return (facts?.nonDurable === true || this.probes.isNonDurable(topic)) && this.#had(node, ["power-lost"], since);
+  }
+
+  /**
+   * Whether an I/O error has stopped a move of the log in its last steps. The copy is then set aside, and the original
+   * looks as if its successor had been on a disk that is now lost.
+   */
+  #hasFailedInMove(node: number, topic: string, { index }: PartitionId): boolean {
+    const prefix = `/${partitionDirName(topic, index)}.`;
+    const isCopy = ({ path }: { path: string }) => path.includes(prefix) && path.endsWith(`-stray/${MOVING_IN}`);
+    return this.#had(node, IO_ERRORS) && this.run.cluster.node(node).machine.disk.tree.files().some(isCopy);
   }
 
   /** Whether the node may be in the ISR without unsynced records, because it has yet to report a power loss. */
