@@ -8,7 +8,7 @@ import {
   PARTITION_METADATA,
   partitionDirName,
 } from "../../../broker/log/files/file-names.js";
-import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import { same } from "../../../controller/coordination/decide/partition-change.js";
 import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
@@ -71,16 +71,19 @@ export class RepairOperator {
   }
 
   /**
-   * Removes the copies without a topic id for which an election would wait five minutes, and restarts the node. File
-   * damage leaves an intact replica, so the invariants still verify that no acknowledged record is lost.
+   * Removes the copies without a topic id for which an election would wait five minutes, or indefinitely because no
+   * replica is eligible, and restarts the node. File damage leaves an intact replica, so the invariants still verify
+   * that no acknowledged record is lost.
    */
   #removeAwaitedCopies(node: SimNode, current: Incarnation): void {
     const { sim } = this.cluster;
     const { machine, logDirs } = node;
     const services = current.broker?.services;
     if (services === undefined || !node.isReady) return;
+    const waitsLong = (p: PartitionImage) =>
+      waitsForEnds(p) || (p.leader === null && p.unchecked?.hasDiscarded === true);
     const awaited = [...partitionsOf(services.coordination.image)].filter(
-      ([p]) => p.leader === null && p.unchecked?.hasDiscarded === true && isWithheld(p, services.nodeId),
+      ([p]) => waitsLong(p) && isWithheld(p, services.nodeId),
     );
     if (awaited.length === 0) return;
     this.#actedMs.set(current, sim.nowMs);
