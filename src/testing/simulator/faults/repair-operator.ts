@@ -4,6 +4,7 @@
  */
 import {
   decodePartitionMetadata,
+  encodePartitionMetadata,
   isStray,
   PARTITION_METADATA,
   partitionDirName,
@@ -38,7 +39,7 @@ export class RepairOperator {
       const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + RETRY_INTERVAL_MS;
       if (!isDue) continue;
       if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
-      if (offlineLogDirs.length === 0) this.#removeAwaitedCopies(node, current);
+      if (offlineLogDirs.length === 0) this.#settleAwaitedCopies(node, current);
       const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);
       const { reads, writes, syncs } = machine.disk.faults;
       if (path === undefined || [reads, writes, syncs].includes("fail")) continue;
@@ -71,11 +72,13 @@ export class RepairOperator {
   }
 
   /**
-   * Removes the copies without a topic id for which an election would wait five minutes, or indefinitely because no
-   * replica is eligible, and restarts the node. File damage leaves an intact replica, so the invariants still verify
-   * that no acknowledged record is lost.
+   * Removes the copies without a topic id for which an election would wait five minutes, and restarts the node. File
+   * damage leaves an intact replica, so the invariants still verify that no acknowledged record is lost.
+   *
+   * Without an eligible replica the wait has no end, and the copy may be the only complete one. It then gets its topic
+   * id back, unless a new log has replaced it.
    */
-  #removeAwaitedCopies(node: SimNode, current: Incarnation): void {
+  #settleAwaitedCopies(node: SimNode, current: Incarnation): void {
     const { sim } = this.cluster;
     const { machine, logDirs } = node;
     const services = current.broker?.services;
@@ -89,11 +92,13 @@ export class RepairOperator {
     this.#actedMs.set(current, sim.nowMs);
     sim.at(sim.nowMs, () => {
       if (current.process.ended) return;
-      sim.say(machine.name, () => "the operator removes its copies without a topic id");
+      sim.say(machine.name, () => "the operator removes or restores its copies without a topic id");
       machine.crash();
       for (const [p, topic] of awaited)
         for (const path of logDirs.flatMap((root) => copiesOf(node, root, topic, p)))
-          machine.disk.tree.removeTree(path);
+          if (waitsForEnds(p) && !isStray(path))
+            machine.disk.replaceFile(`${path}/${PARTITION_METADATA}`, encodePartitionMetadata(p.topicId));
+          else machine.disk.tree.removeTree(path);
     });
   }
 

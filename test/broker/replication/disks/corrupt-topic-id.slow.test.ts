@@ -163,6 +163,19 @@ test.each([1, 2, 3])("no empty log leads while the only copy has no topic id (no
   await stage.expectAllRecords();
 });
 
+test("the simulator's operator restores the topic id of the only copy", async () => {
+  await start(3);
+  stage.cluster.node(2).stop();
+  await stage.until("it has left the ISR", () => stage.partitions()[0]?.isr.length === 2);
+  await stage.stop();
+  for (const id of [1, 2, 3]) files(id).removeTree(id === 2 ? FILE : "/a/t-0");
+  await startAll([1, 2, 3]);
+  await expectNoLeader();
+  new RepairOperator(stage.cluster, { isCorrupt: () => false } as never).inspect();
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
 test("the loss can be accepted if no replica has a topic id", async () => {
   await start(3);
   await stage.stop();
