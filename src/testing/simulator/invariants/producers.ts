@@ -52,6 +52,8 @@ const HEAD_BYTES = 10;
 const VERSION = 1;
 /** Snapshots are checked at every third scan, since the files are rarely written. */
 const EVERY = 3;
+/** A producer has at most this many batches in flight. */
+const RETRIABLE_BATCHES = 5;
 
 /** Compaction may keep an empty batch without its producer id. */
 const hasNoProducer = (batch: Buffer | null) => batch !== null && readBatchHeader(batch).producerId === -1n;
@@ -130,9 +132,17 @@ export const producerState: Invariant = {
       // So is the snapshot that replaces deleted, corrupt batches.
       const isLost = logs.damaged.lostSnapshots.has(facts.name);
       const isDerived = isLost || logs.damaged.wasDestroyed(replica.node, facts, 0, Math.min(offset, facts.start));
-      const isRebuilt = ({ producerId, last }: BatchFact) =>
-        (isLost && last < start) ||
-        (isDerived && [...replica.from(offset, Infinity)].some((one) => one.producerId === producerId));
+      // Another replica's current state may replace corrupt batches that are deleted or tiered. It lacks a producer
+      // only if the batches that this replica has yet to fetch rule out a retry.
+      const isSupplied = logs.damaged.wasDestroyed(replica.node, facts, 0, Math.min(offset, start));
+      const isSuperseded = ({ producerId, producerEpoch }: BatchFact) => {
+        const later = facts.committed.slice(facts.committedFrom(offset)).filter((one) => one.producerId === producerId);
+        return later.length >= RETRIABLE_BATCHES || later.some((one) => one.producerEpoch > producerEpoch);
+      };
+      const isRebuilt = (fact: BatchFact) =>
+        (isLost && fact.last < start) ||
+        (isDerived && [...replica.from(offset, Infinity)].some((one) => one.producerId === fact.producerId)) ||
+        (isSupplied && isSuperseded(fact));
       const missing = [...made].find(([id, { fact }]) => !kept.has(id) && !mayLack(fact) && !isRebuilt(fact));
       if (missing !== undefined)
         violate(`node ${replica.node} has no state of producer ${missing[0]} in ${path}, but its log has one`);
