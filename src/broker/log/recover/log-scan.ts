@@ -43,6 +43,8 @@ export interface Scanned {
   /** Index of the first scanned segment. */
   readonly first: number;
   readonly end: number;
+  /** The position in the last segment up to which its batches are below the recovery point. */
+  readonly syncedBytes: number;
   /** What to truncate after the end: the rest of the last segment that stays, and all later segments. */
   readonly cut: Cut | null;
   readonly cutBytes: number;
@@ -69,6 +71,7 @@ export class LogScan {
   readonly #corruptRanges: CorruptRange[] = [];
   #corruptAt: number | null = null;
   #tornFrom: number | null = null;
+  #syncedBytes = 0;
   /** The last intact batch. */
   #before: NextSegment | null = null;
   /** The last batch that began an epoch which no checkpoint covers, whether or not it was accepted. */
@@ -98,6 +101,7 @@ export class LogScan {
       const size = segment.bytes;
       const begin = i === first ? from : segment.base;
       await this.#resume(segment, begin);
+      this.#syncedBytes = segment.bytes;
       const end = await this.#scan(segment, size, following);
       segment.written = segment.bytes;
       if (segment.next < begin)
@@ -113,6 +117,7 @@ export class LogScan {
     return {
       first,
       end: segments.at(-1)?.next ?? 0,
+      syncedBytes: this.#syncedBytes,
       cut,
       cutBytes: cut === null ? 0 : cut.size - cut.segment.bytes + cut.gone.reduce((sum, one) => sum + one.bytes, 0),
       overlapping,
@@ -152,6 +157,7 @@ export class LogScan {
       if (isLast && header.baseOffset > Math.max(segment.next, durable) && header.lastOffset + 1 < compactedTo)
         return false;
       this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
+      if (header.lastOffset < durable) this.#syncedBytes = position + header.bytes;
       segment.accept(header, this.options.settings.indexIntervalBytes);
       if (!diskSpace.isFull) indexes.spill(segment, "recovery");
       if (header.baseOffset >= from) this.#take(segment, header, bytes, at);

@@ -27,19 +27,19 @@ export async function quarantine(
 }
 
 /**
- * Copies [from, to) of a file to the start of `copy`, except for the bad sectors of a `PooledFile`. Copying a file onto
- * itself rewrites its bytes in place.
+ * Copies [from, to) of a file to `position` in `copy`, except for the bad sectors of a `PooledFile`.
  */
 export async function copyRange(
   buffers: BufferPool,
   { file, from, to }: { readonly file: DiskFile; readonly from: number; readonly to: number },
   copy: DiskFile,
+  position = 0,
 ): Promise<void> {
   const buffer = buffers.take(READ_MAX_BYTES);
   try {
     for (let at = from; at < to;) {
       const count = await file.read(at, buffer.subarray(0, Math.min(buffer.length, to - at)));
-      if (count > 0) copy.writeAt(at - from, [buffer.subarray(0, count)]);
+      if (count > 0) copy.writeAt(position + at - from, [buffer.subarray(0, count)]);
       at = count > 0 ? at + count : await nextReadable(file, at, to);
     }
   } finally {

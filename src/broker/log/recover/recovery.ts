@@ -25,7 +25,7 @@ import { quarantine } from "./quarantine.js";
 import { replaceByCopy } from "../files/hard-link-to-copy.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { allowKnownGaps } from "./segment-gaps.js";
-import { syncRecovered } from "./sync-recovered.js";
+import { rewriteTail, syncRecovered } from "./sync-recovered.js";
 import { RecoveryDirectory } from "./recovery-directory.js";
 import {
   planRecovery,
@@ -338,6 +338,10 @@ class Recovery {
     await this.#leaveLinked();
     const all = directory.changed || !this.options.clean || rewrite;
     if (all) await this.#syncCompactedMark(rewrite || directory.markers.has(SYNC_FAILED));
+    // A durable log syncs each segment before it creates the next.
+    const newest = this.#segments.at(-1);
+    if (newest !== undefined && !rewrite && !this.options.clean && this.options.durable)
+      await rewriteTail(this.services, newest.file, scanned.syncedBytes);
     for (const segment of this.#segments.slice(scanned.first)) {
       const { file, next, written } = segment;
       // A hard-linked file is copied instead of rewritten in place. Below the recovery point, it is already synced.
@@ -381,6 +385,7 @@ class Recovery {
     if (bytes === 0) return;
     const file = this.services.files.existing(directory.file(COMPACTED), bytes);
     try {
+      if (!rewrite && !this.options.clean) await rewriteTail(this.services, file, 0);
       await syncRecovered(this.services, file, rewrite);
     } finally {
       file.retire();
