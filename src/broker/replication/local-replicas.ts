@@ -153,6 +153,7 @@ export class LocalReplicas {
             lost.push({ topicId: log.topicId, partition: log.partition });
         },
         (topic, partition) => this.withoutId.inspect(directory, topic, partition),
+        this.parts.directories.undecided.namesIn(directory),
       ),
     );
     await this.withoutId.copies.loadStrays();

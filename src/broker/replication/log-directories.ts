@@ -17,6 +17,7 @@ import { nodeCaches } from "../log/directory/directory-services.js";
 import { UnusableLogDirectory } from "../log/directory/directory-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { DiskSpaceState } from "../log/directory/free-space-levels.js";
+import { UndecidedCopies } from "../log/move/undecided-copies.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import {
@@ -47,6 +48,7 @@ export async function openLogDirectories(world: World, options: SlotOptions): Pr
 export class LogDirectories {
   /** The requested log directory for logs that do not exist yet, by partition directory name. */
   readonly preferred = new Map<string, string>();
+  readonly undecided = new UndecidedCopies();
   readonly #slots: DirectorySlot[];
   readonly #bySpace = new WeakMap<DiskSpaceState, DirectorySlot>();
   readonly #failureListeners: ((slot: DirectorySlot) => void)[] = [];

@@ -95,8 +95,9 @@ export class LogMoveQueue {
   async start(): Promise<void> {
     const { directories } = this.parts;
     const sides = directories.online.map((directory) => this.#side(directory));
+    const isComplete = directories.isComplete && directories.removed.length === 0;
     try {
-      for (const { topic, partition, target } of await finishMoves(sides, directories.isComplete))
+      for (const { topic, partition, target } of await finishMoves(sides, isComplete, directories.undecided))
         directories.preferred.set(partitionDirName(topic, partition), target.path);
     } catch (error) {
       if (sides.every(({ isOnline }) => isOnline)) throw error;

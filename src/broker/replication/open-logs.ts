@@ -17,8 +17,9 @@ export async function openLogs(
   isDurable: (topicId: Uuid, partition: number) => boolean,
   onOpen: (log: PartitionLog) => void,
   onWithoutId: (topic: string, partition: number) => Promise<void> | void,
+  omitted?: ReadonlySet<string>,
 ): Promise<void> {
-  const found = await directory.found();
+  const found = await directory.found(omitted);
   for (let i = 0; i < found.length; i += PARALLEL) {
     await Promise.all(
       found.slice(i, i + PARALLEL).map(async ({ topic, partition, topicId }) => {

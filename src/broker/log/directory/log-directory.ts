@@ -356,9 +356,9 @@ export class LogDirectory {
   }
 
   /** Lists the partition directories at startup, for the caller to compare with the metadata. */
-  async found(): Promise<
-    readonly { readonly topic: string; readonly partition: number; readonly topicId: Uuid | null }[]
-  > {
+  async found(
+    omitted?: ReadonlySet<string>,
+  ): Promise<readonly { readonly topic: string; readonly partition: number; readonly topicId: Uuid | null }[]> {
     const { disk } = this;
     const found: { topic: string; partition: number; topicId: Uuid | null }[] = [];
     const slice = this.#world.slices.task("log recovery");
@@ -369,7 +369,7 @@ export class LogDirectory {
         continue;
       }
       const name = partitionOf(entry.name);
-      if (name === null) continue;
+      if (name === null || omitted?.has(entry.name) === true) continue;
       const id = readTopicId(disk, `${this.path}/${entry.name}`);
       const isLeaving = id === null && leavingFor(disk, `${this.path}/${entry.name}`) !== null;
       // Completes an interrupted rename, using its original target name.

@@ -12,24 +12,29 @@ import { writeMarkerFile, readSmallFile } from "../files/small-files.js";
 import type { LogDirectory } from "../directory/log-directory.js";
 import { futureName, isFuture, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
 import type { MoveDirectory } from "./offline-directory-guard.js";
+import { UndecidedCopies } from "./undecided-copies.js";
 
 const MARKERS = [MOVING_IN, MOVING_OUT] as const;
 type Marker = (typeof MARKERS)[number];
 
-/** The action for one copy of a log. "doubt" keeps the copy, but its replica does not count as in sync. */
-export type Fate = "keep" | "doubt" | "delete" | "stray";
+/**
+ * The action for one copy of a log. "doubt" keeps the copy, but its replica does not count as in sync. "wait" leaves
+ * it unopened for a later startup.
+ */
+export type Fate = "keep" | "doubt" | "delete" | "stray" | "wait";
 
 /**
  * Decides the action for each copy of one log.
- * @param isComplete whether all log directories are online, so that no other copy can exist
+ * @param isComplete whether no log directory is offline or removed, so that no other copy can exist
  */
 export function fatesOf(markers: readonly (Marker | null)[], isComplete: boolean): readonly Fate[] {
   if (markers.includes(null)) return markers.map((marker) => (marker === null ? "keep" : "delete"));
   if (markers.length === 2 && markers[0] !== markers[1])
     return markers.map((marker) => (marker === MOVING_IN ? "delete" : isComplete ? "keep" : "doubt"));
-  // The other copy is on a failed disk. If that disk may return, this copy must not accept writes meanwhile.
+  // The missing directory may have a newer copy, or none: that one becomes a stray if this disk fails during the move.
+  if (!isComplete) return markers.map(() => "wait");
   const best = Math.max(0, markers.indexOf(MOVING_OUT));
-  return markers.map((_, i) => (isComplete && i === best ? "doubt" : "stray"));
+  return markers.map((_, i) => (i === best ? "doubt" : "stray"));
 }
 
 export interface InterruptedMove {
@@ -55,12 +60,13 @@ interface LogCopy {
 export async function finishMoves(
   sides: readonly MoveDirectory[],
   isComplete: boolean,
+  undecided = new UndecidedCopies(),
 ): Promise<readonly InterruptedMove[]> {
   const found = await Promise.all(sides.map((side) => side.wait(inspect(side))));
   const logCopies = found.flatMap((one) => one.directories);
   const kept = new Map<string, LogCopy>();
   for (const [future, copies] of groupBy(logCopies, (one) => one.future)) {
-    const survivor = await settle(copies, isComplete);
+    const survivor = await settle(copies, isComplete, undecided);
     if (survivor !== null) kept.set(future, survivor);
   }
   const interrupted = new Map<string, InterruptedMove>();
@@ -96,13 +102,18 @@ async function inspect(side: MoveDirectory) {
  * result.
  * @returns the surviving copy, or null
  */
-async function settle(copies: readonly LogCopy[], isComplete: boolean): Promise<LogCopy | null> {
+async function settle(
+  copies: readonly LogCopy[],
+  isComplete: boolean,
+  undecided: UndecidedCopies,
+): Promise<LogCopy | null> {
   const markers = copies.map(({ marker }) => marker);
   const fates = fatesOf(markers, isComplete);
   const kept = copies.find((_, i) => fates[i] === "keep" || fates[i] === "doubt") ?? null;
   if (kept !== null && kept.marker !== null) await kept.side.wait(unmark(kept, kept.marker, fates.includes("doubt")));
   for (const [i, { side, name }] of copies.entries()) {
     const fate = fates[i];
+    if (fate === "wait") leaveUnopened(side, name, undecided);
     if (fate !== "delete" && fate !== "stray") continue;
     // `-delete` directories are removed later, when the log directory lists its logs.
     const aside = await side.wait(side.directory.retryWhileFull(() => side.directory.moveAside(name, fate)));
@@ -123,6 +134,14 @@ async function keepOrphan(side: MoveDirectory, name: string): Promise<void> {
   warnOfStray(
     side,
     await side.directory.retryWhileFull(() => strayFuture(disk, side.directory.path, name, world.random.uuid())),
+  );
+}
+
+function leaveUnopened(side: MoveDirectory, name: string, undecided: UndecidedCopies): void {
+  undecided.add(side.directory, name);
+  side.services.world.logger.warn(
+    { folder: side.path(name) },
+    "replica move between log directories was interrupted, and an offline or removed log directory may have a newer copy: this copy is not used until the node starts with all directories. If the replica is created again first, this copy gets the suffix -stray",
   );
 }
 

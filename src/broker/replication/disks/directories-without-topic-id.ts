@@ -22,7 +22,7 @@ export class DirectoriesWithoutTopicId {
   readonly #found = new Map<string, { readonly directory: LogDirectory; readonly hasRecords: boolean }[]>();
 
   constructor(
-    readonly directories: Pick<LogDirectories, "each" | "online" | "slots">,
+    readonly directories: Pick<LogDirectories, "each" | "online" | "slots" | "undecided">,
     readonly logger: Logger,
   ) {
     this.copies = new UnidentifiedCopies(directories);
@@ -57,10 +57,13 @@ export class DirectoriesWithoutTopicId {
   /**
    * Removes the partition's leftover directories, or renames them if they contain records. Called before the replica is
    * opened, because only then is it certain that they belong to this broker. A single log directory does this itself
-   * when it opens the partition, whereas with JBOD the partition may be placed in another one.
+   * when it opens the partition, whereas with JBOD the partition may be placed in another one. The unopened copies of
+   * an interrupted move are leftovers too.
    */
   async clear(topic: string, partition: number): Promise<void> {
     const name = partitionDirName(topic, partition);
+    const { undecided } = this.directories;
+    if (undecided.has(name)) await this.directories.each((directory) => undecided.setAside(directory, name));
     const holders = this.#found.get(name);
     this.#found.delete(name);
     if (holders === undefined || this.directories.slots.length === 1) return;

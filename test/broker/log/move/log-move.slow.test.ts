@@ -318,6 +318,6 @@ test("a log's directory is deleted only if a newer or equal copy exists, and a p
   expect(fatesOf(["moving-out", null], true)).toEqual(["delete", "keep"]);
   expect(fatesOf(["moving-out"], true)).toEqual(["doubt"]);
   expect(fatesOf(["moving-in"], true)).toEqual(["doubt"]);
-  expect(fatesOf(["moving-out"], false)).toEqual(["stray"]);
+  expect(fatesOf(["moving-out"], false)).toEqual(["wait"]);
   expect(fatesOf(["moving-in", "moving-in", "moving-out"], true)).toEqual(["stray", "stray", "doubt"]);
 });
