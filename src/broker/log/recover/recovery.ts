@@ -338,9 +338,9 @@ class Recovery {
     await this.#leaveLinked();
     const all = directory.changed || !this.options.clean || rewrite;
     if (all) await this.#syncCompactedMark(rewrite || directory.markers.has(SYNC_FAILED));
-    // A durable log syncs each segment before it creates the next.
+    // Each segment is synced before the next is created.
     const newest = this.#segments.at(-1);
-    if (newest !== undefined && !rewrite && !this.options.clean && this.options.durable)
+    if (newest !== undefined && !rewrite && !this.options.clean)
       await rewriteTail(this.services, newest.file, scanned.syncedBytes);
     for (const segment of this.#segments.slice(scanned.first)) {
       const { file, next, written } = segment;
