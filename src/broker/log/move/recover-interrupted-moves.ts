@@ -111,9 +111,10 @@ async function settle(
   const fates = fatesOf(markers, isComplete);
   const kept = copies.find((_, i) => fates[i] === "keep" || fates[i] === "doubt") ?? null;
   if (kept !== null && kept.marker !== null) await kept.side.wait(unmark(kept, kept.marker, fates.includes("doubt")));
-  for (const [i, { side, name }] of copies.entries()) {
+  for (const [i, copy] of copies.entries()) {
+    const { side, name } = copy;
     const fate = fates[i];
-    if (fate === "wait") leaveUnopened(side, name, undecided);
+    if (fate === "wait") leaveUnopened(copy, undecided);
     if (fate !== "delete" && fate !== "stray") continue;
     // `-delete` directories are removed later, when the log directory lists its logs.
     const aside = await side.wait(side.directory.retryWhileFull(() => side.directory.moveAside(name, fate)));
@@ -137,11 +138,11 @@ async function keepOrphan(side: MoveDirectory, name: string): Promise<void> {
   );
 }
 
-function leaveUnopened(side: MoveDirectory, name: string, undecided: UndecidedCopies): void {
+function leaveUnopened({ side, name, marker }: LogCopy, undecided: UndecidedCopies): void {
   undecided.add(side.directory, name);
   side.services.world.logger.warn(
     { folder: side.path(name) },
-    "replica move between log directories was interrupted, and an offline or removed log directory may have a newer copy: this copy is not used until the node starts with all directories. If the replica is created again first, this copy gets the suffix -stray",
+    `replica move between log directories was interrupted, and an offline or removed log directory may have a newer copy: this copy is not used until the node starts with all directories. If that directory is permanently lost and no other replica can lead, stop the node, delete ${side.path(name)}/${marker}, and start the node. This accepts the loss of any newer records`,
   );
 }
 

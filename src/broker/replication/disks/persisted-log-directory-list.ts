@@ -9,10 +9,10 @@ import type { Disk } from "../../../platform/world/disk.js";
 
 const FILE = "kontiki-directories";
 /**
- * Prefixes the path of a removed directory. Its entry has no id, so its logs count as outdated, and older builds ignore
- * it.
+ * A removed directory is listed as `removed:ID:PATH`, or by 0.5.0 as `removed:PATH`. The entry itself has no id, so its
+ * logs count as outdated, and older builds ignore it.
  */
-const REMOVED = "removed:";
+const REMOVED = /^removed:(?:([\w-]{22}):)?(.+)$/;
 
 export interface DirectoryList {
   /** Incremented on each change. The list with the highest generation is authoritative. */
@@ -66,8 +66,15 @@ export function mountProblem(
  */
 export function removedPaths(list: DirectoryList, now: ReadonlyMap<string, Uuid | null>): readonly string[] {
   const present = new Set<string | null>(now.values());
-  const removed = [...list.ids].filter(([path, id]) => !present.has(id) && now.get(path) !== null);
-  return [...new Set(removed.map(([path]) => (path.startsWith(REMOVED) ? path.slice(REMOVED.length) : path)))];
+  const removed = entriesOf(list).filter(({ key, id }) => !present.has(id) && now.get(key) !== null);
+  return [...new Set(removed.map(({ path }) => path))];
+}
+
+function entriesOf({ ids }: DirectoryList) {
+  return Array.from(ids, ([key, id]) => {
+    const match = REMOVED.exec(key);
+    return { key, id: match?.[1] ?? id, path: match?.[2] ?? key };
+  });
 }
 
 /**
@@ -80,7 +87,9 @@ export function listWith(
   now: ReadonlyMap<string, Uuid | null>,
   removed: readonly string[] = [],
 ): DirectoryList {
-  const ids = new Map<string, string>(removed.map((path) => [`${REMOVED}${path}`, NO_UUID]));
+  const present = new Set<string | null>(now.values());
+  const gone = entriesOf(list).filter(({ path, id }) => removed.includes(path) && !present.has(id));
+  const ids = new Map<string, string>(gone.map(({ path, id }) => [`removed:${id}:${path}`, NO_UUID]));
   for (const [path, online] of now) {
     const id = online ?? list.ids.get(path);
     if (id !== undefined) ids.set(path, id);

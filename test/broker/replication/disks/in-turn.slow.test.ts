@@ -3,6 +3,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { MOVING_IN, MOVING_OUT } from "../../../../src/broker/log/move/move-names.js";
 import { LocalReplicas } from "../../../../src/broker/replication/local-replicas.js";
 import { DiskFault } from "../../../../src/platform/world/disk.js";
+import { alterTopic } from "../../../../src/tools/cluster/topics.js";
 import { giveUp } from "../../../../src/tools/give-up/accept-partition-data-loss.js";
 import { consume } from "../../../../src/tools/records/consume.js";
 import { produce } from "../../../../src/tools/records/produce.js";
@@ -71,6 +72,32 @@ describe("a log move", () => {
     await moveUntilFailureOf("/b");
     await restartWithout("/c");
     await restartWithout(null);
+    await stage.inSync();
+    await stage.expectAllRecords();
+  });
+
+  test.each(["/a", "/b", "/c"])("whose target fails survives the temporary removal of %s", async (removed) => {
+    const all = ["/a", "/b", "/c"];
+    await start(all);
+    await moveUntilFailureOf("/b");
+    stage.setLogDirs(
+      1,
+      all.filter((path) => path !== removed),
+    );
+    await restartWithout(null);
+    await stage.restart(1, () => stage.setLogDirs(1, all));
+    await stage.inSync();
+    await stage.expectAllRecords();
+  });
+
+  test.each([[["/a", "/b"]], [["/a", "/b", "/c"]]])("resumes as advised if /c is lost, with %j", async (logDirs) => {
+    await start(["/a", "/b", "/c"]);
+    await moveUntilFailureOf("/b");
+    stage.setLogDirs(1, logDirs);
+    await restartWithout("/c");
+    expect(leader()).toBeNull();
+    const marker = /delete (\S+), and start the node/.exec(stage.lines.join("\n"))?.[1] ?? "";
+    await stage.restart(1, () => machine().disk.tree.removeTree(marker));
     await stage.inSync();
     await stage.expectAllRecords();
   });
@@ -168,6 +195,18 @@ describe("a batch whose fsync has failed on a disk that could not store a marker
     await expectDurable(sending);
   });
 
+  test("is durable on a topic that once was not", async () => {
+    await start();
+    for (const value of ["false", "true"]) {
+      await stage.withClient(1, (client) => alterTopic(client, "t", { config: [["kontiki.acks.durable", value]] }));
+      await stage.sim.sleep(2_000);
+    }
+    await restartWithout(null);
+    const { sending } = await failFsync();
+    await restartWithout("/b");
+    await expectDurable(sending);
+  });
+
   test("is durable if there is no other directory", async () => {
     await start(["/a"]);
     const { sending } = await failFsync();
@@ -176,4 +215,15 @@ describe("a batch whose fsync has failed on a disk that could not store a marker
     stage.cluster.node(1).start();
     await expectDurable(sending);
   });
+});
+
+test("a crash does not cause an idle segment to be rewritten", async () => {
+  await start();
+  await stage.sim.sleep(60_000);
+  const modifiedMs = () => machine().disk.tree.findFile(SEGMENT)?.modifiedMs ?? NaN;
+  const before = modifiedMs();
+  machine().crash();
+  await stage.sim.sleep(5_000);
+  await stage.expectAllRecords();
+  expect(modifiedMs() - before).toBe(0);
 });
