@@ -166,17 +166,17 @@ describe("a peer that disconnects during the handshake is released immediately",
     const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const contexts = vi.fn(() => material);
-    const outcomes: Promise<unknown>[] = [];
-    server.on("connection", (socket) =>
-      outcomes.push(handshakes.accept(socket, { ...serving, current: contexts }).catch((fault: unknown) => fault)),
-    );
+    const sockets: net.Socket[] = [];
+    server.on("connection", (socket) => sockets.push(socket));
     const clients = Array.from({ length: 200 }, () => {
       const client = net.connect((server.address() as net.AddressInfo).port, "127.0.0.1");
       client.on("error", () => undefined).end(sent);
       return client;
     });
-    await vi.waitFor(() => expect(outcomes).toHaveLength(200), 20_000);
-    await Promise.all(outcomes);
+    await Promise.all(clients.map((client) => once(client, "finish")));
+    await vi.waitFor(() => expect(sockets).toHaveLength(clients.length), 20_000);
+    // Node accepts one connection per turn, so on a slow machine no queue would form.
+    await Promise.allSettled(sockets.map((socket) => handshakes.accept(socket, { ...serving, current: contexts })));
     expect(contexts.mock.calls.length).toBeLessThan(clients.length);
     for (const client of clients) client.destroy();
     server.close();
