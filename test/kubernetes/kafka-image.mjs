@@ -24,8 +24,12 @@ export async function withJava(directory, contents) {
   return {
     ...contents,
     files: { "/opt/java": java, ...contents.files },
-    // libzip.so brings the system libraries that the JDK needs.
-    programs: { "/opt/java/lib/libzip.so": `${java}/lib/libzip.so`, ...contents.programs },
+    // These two bring the system libraries that the JDK needs.
+    programs: {
+      "/opt/java/lib/libzip.so": `${java}/lib/libzip.so`,
+      "/opt/java/lib/server/libjvm.so": `${java}/lib/server/libjvm.so`,
+      ...contents.programs,
+    },
     env: ["PATH=/opt/java/bin:/usr/bin:/bin"],
   };
 }
