@@ -148,8 +148,11 @@ export function summarize(members: readonly QuorumMember[]): readonly string[] {
 
 /** Why each learner has no vote, and how it gets one. */
 export function learnerNotes(members: readonly QuorumMember[], { offer } = adviserFor(null)): readonly string[] {
+  // A voter that has briefly run on another disk leaves such a learner behind. Removing that id would remove the voter.
+  const isFormerDisk = ({ id, state }: QuorumMember) =>
+    state === "gone" && members.some((member) => member.id === id && member.role !== "learner");
   return members
-    .filter((member) => member.role === "learner")
+    .filter((member) => member.role === "learner" && !isFormerDisk(member))
     .map(({ id, directory, state, lag }) => {
       const behind = lag > 0 ? `, and is ${entries(lag)} behind` : "";
       switch (state) {

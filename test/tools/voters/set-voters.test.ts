@@ -130,6 +130,11 @@ describe("the state of the quorum", () => {
     ]);
   });
 
+  test("a running voter's former disk does not lead to the advice to remove that voter", () => {
+    const former = one(1, { role: "learner", directory: disk(1, 1), state: "gone" });
+    expect(summarize([one(0, { role: "leader" }), one(1), one(2), former])).toEqual(["3 voters in sync: 1 may fail"]);
+  });
+
   test("a member that has just stopped is not catching up", () => {
     const { members } = describeMembers(
       quorum([own, replica(1, { heard: 4_000, caughtUp: 4_000, end: 84 }), replica(2, { caughtUp: 4_000, end: 84 })]),
