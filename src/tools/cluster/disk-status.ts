@@ -206,7 +206,7 @@ function strays(broker: number, { path, replicas }: LogDir): readonly string[] {
   const names = new Set(replicas.map(({ topic }) => topic).filter((topic) => topic.endsWith("-stray")));
   if (names.size === 0) return [];
   return [
-    `broker ${broker} has stray partition directories in ${path} (${someNames([...names], 2)}): these topics were deleted or moved while the broker was down, or belong to another cluster; delete the directories if you do not need them`,
+    `broker ${broker} has stray partition directories in ${path} (${someNames([...names], 2)}): they are older or incomplete copies, or their topics were deleted, moved or belong to another cluster. Delete them once every partition has a leader and you miss no records`,
   ];
 }
 
