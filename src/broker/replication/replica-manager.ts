@@ -189,7 +189,7 @@ export class ReplicaManager {
     const lost = await this.#replicas.openLogs();
     if (lost.length > 0) {
       this.world.logger.error(
-        { partitions: lost.length },
+        { partitions: new Set(lost.map(({ topicId, partition }) => keyOf(topicId, partition))).size },
         "recovery found lost records: these replicas leave the ISR and are fetched again",
       );
       coordination.reportLost(lost);
