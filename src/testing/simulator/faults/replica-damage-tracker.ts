@@ -36,6 +36,7 @@ import { type BatchIdentity, DamagedReplicas, type ReplicaDamage } from "../prob
 import {
   firstGap,
   intactBatches,
+  lastRecoverable,
   nextIntactBatch,
   type StoredSegment,
   storedSegments,
@@ -153,9 +154,8 @@ export class ReplicaDamageTracker {
   /** Whether a replica's durable log extends past these batches, which it may have compacted. */
   #hasSynced(id: number, topic: string, state: PartitionImage, { batches }: Loss): boolean {
     const replica = stored(this.cluster.node(id), topic, state);
-    const segments = replica === null ? [] : this.segmentsOf(replica, "durable");
-    const newest = segments.flatMap((segment) => segment.batches).at(-1) ?? { last: -1, epoch: -1 };
-    return batches.every(({ last, epoch }) => last <= newest.last && epoch <= newest.epoch);
+    const newest = replica && lastRecoverable(this.segmentsOf(replica, "durable"), knownGapsEndOf(replica));
+    return batches.every(({ last, epoch }) => newest !== null && last <= newest.last && epoch <= newest.epoch);
   }
 
   /** Whether the damaged replicas can still be repaired if this node's disk is emptied or corrupted. */
@@ -349,6 +349,12 @@ export class ReplicaDamageTracker {
 export function recoveryPointOf({ node, topic, state, directory }: StoredReplica): number {
   const checkpoint = node.machine.disk.durable(`${parentDirectory(directory)}/${RECOVERY_POINTS}`);
   return decodeCheckpoint(checkpoint)?.get(`${topic}-${state.index}`) ?? 0;
+}
+
+/** The offset up to which recovery takes an offset gap for the result of compaction. */
+function knownGapsEndOf(replica: StoredReplica): number {
+  const mark = replica.node.machine.disk.durable(`${replica.directory}/${COMPACTED}`);
+  return Math.max(Number(Buffer.from(mark ?? []).toString()) || 0, recoveryPointOf(replica));
 }
 
 /**

@@ -108,3 +108,17 @@ export function firstGap(segments: readonly StoredSegment[], start: number, end:
     for (const { base, last } of batches) if (base <= next && last >= next) next = last + 1;
   return next < end ? next : null;
 }
+
+/**
+ * A power loss may keep unsynced batches, but not their compaction mark. Recovery then truncates the log at their first
+ * offset gap.
+ * @returns the last batch before a gap that ends above `gapsEnd`, or null
+ */
+export function lastRecoverable(segments: readonly StoredSegment[], gapsEnd: number): StoredBatch | null {
+  let last: StoredBatch | null = null;
+  for (const batch of segments.flatMap(({ batches }) => batches)) {
+    if (batch.base > Math.max(gapsEnd, last === null ? (segments[0]?.base ?? 0) : last.last + 1)) break;
+    last = batch;
+  }
+  return last;
+}
