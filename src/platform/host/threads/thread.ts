@@ -4,7 +4,13 @@
  */
 import { MessageChannel, type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { isError } from "../../base/cross-realm-type-checks.js";
+import { realProcess } from "../real-timers.js";
 import { startWorker } from "./start-worker.js";
+
+/** The request that runs a thread's `beforeEnd` callback. */
+const CLEAN_UP = "clean-up";
+/** How long an exiting process waits for that callback. */
+const CLEAN_UP_MAX_MS = 1_000;
 
 export interface RoleThread {
   /** For a PortCarrier here; the other end is `threadSide().rpcPort`. Messages wait until the thread reads them. */
@@ -31,12 +37,18 @@ export interface ThreadSide {
   failed(error: unknown): void;
   send(fact: unknown): void;
   handle(question: string, handler: (argument: unknown) => unknown): void;
+  /**
+   * Sets the callback that runs when the thread fails or the process exits, but not on `terminate`. It may run more
+   * than once. An exiting process blocks until it returns.
+   */
+  beforeEnd(cleanUp: () => void): void;
 }
 
 type FromThread =
   | { readonly kind: "ready"; readonly started: unknown }
   | { readonly kind: "failed"; readonly error: ErrorFacts }
   | { readonly kind: "fact"; readonly fact: unknown }
+  | { readonly kind: "needs-clean-up"; readonly done: Int32Array<SharedArrayBuffer> }
   | { readonly kind: "answer"; readonly id: number; readonly value: unknown }
   | { readonly kind: "no-answer"; readonly id: number; readonly error: ErrorFacts };
 
@@ -75,6 +87,14 @@ export function startThread(options: {
   let onExit: (cause: unknown) => void = () => undefined;
   let uncaught: unknown = undefined;
   let ended = false;
+  const cleanUpAtExit = (done: Int32Array<SharedArrayBuffer>) => {
+    const wait = () => {
+      worker.postMessage({ id: questions++, question: CLEAN_UP, argument: undefined } satisfies Question);
+      Atomics.wait(done, 0, 0, CLEAN_UP_MAX_MS);
+    };
+    realProcess.on("exit", wait);
+    worker.on("exit", () => realProcess.off("exit", wait));
+  };
 
   const started = new Promise<unknown>((resolve, reject) => {
     worker.on("message", (message: FromThread) => {
@@ -86,6 +106,8 @@ export function startThread(options: {
           return reject(errorOf(message.error));
         case "fact":
           return onMessage(message.fact);
+        case "needs-clean-up":
+          return cleanUpAtExit(message.done);
         case "answer":
           asked.get(message.id)?.resolve(message.value);
           return void asked.delete(message.id);
@@ -151,9 +173,23 @@ export function threadSide(transferOf?: (value: unknown) => readonly ArrayBuffer
     data,
     rpcPort,
     ready: (started) => send({ kind: "ready", started }),
-    failed: (error) => send({ kind: "failed", error: errorFacts(error) }),
+    failed: (error) => {
+      handlers.get(CLEAN_UP)?.(undefined);
+      send({ kind: "failed", error: errorFacts(error) });
+    },
     send: (fact) => send({ kind: "fact", fact }),
     handle: (question, handler) => void handlers.set(question, handler),
+    beforeEnd: (cleanUp) => {
+      const done = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+      const run = () => {
+        cleanUp();
+        Atomics.store(done, 0, 1);
+        Atomics.notify(done, 0);
+      };
+      handlers.set(CLEAN_UP, run);
+      realProcess.on("exit", run); // in a thread, emitted after an uncaught error
+      send({ kind: "needs-clean-up", done });
+    },
   };
 }
 
