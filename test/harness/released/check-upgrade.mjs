@@ -249,7 +249,9 @@ async function refuses(id, build) {
     throw new Error(`a node of ${commit} should be told to run a newer build: ${reason}`);
   const node = nodes.get(id);
   if (onZooKeeper && node.exitCode === null) await stop(id); // a released broker without a quorum keeps retrying
-  if (!onZooKeeper && !node.exitCode) throw new Error(`a node of ${commit} should exit: ${reason}`);
+  // Before 0.6.0, Node can abort an exiting node whose controller is receiving a stream: see failure-exit.e2e.test.ts.
+  const abortedAtExit = node.signalCode === "SIGABRT" && /node failed: exiting.*onread->IsFunction/s.test(reason);
+  if (!onZooKeeper && !node.exitCode && !abortedAtExit) throw new Error(`a node of ${commit} should exit: ${reason}`);
   await start(id, here);
 }
 
