@@ -56,7 +56,6 @@ async function run(side: ThreadSide): Promise<void> {
     // Probably a single-node cluster, which can use in-process RPC.
     ...(config.roles.broker && config.voters.length === 1 ? { neighbours: new Map() } : {}),
   });
-  // Node aborts the process if it stops a thread that is receiving a new HTTP/2 stream (nodejs/node#38418).
   side.beforeEnd(() => hub.close());
   const world = makeWorld({
     awaitsDescriptors: true,

@@ -10,6 +10,7 @@ import { ownerIfReadOnly } from "../../platform/host/process/container-file-help
 import { RpcHub } from "../../platform/host/rpc/rpc-hub.js";
 import { NO_RPC } from "../../platform/host/rpc/no-rpc.js";
 import type { Untrusted } from "../../platform/host/rpc/mutual-tls-authentication.js";
+import type { ThreadSide } from "../../platform/host/threads/thread.js";
 import { makeWorld } from "../../platform/host/create-real-world.js";
 import type { Carrier } from "../../platform/world/carrier-rpc.js";
 import type { World } from "../../platform/world/world.js";
@@ -34,6 +35,8 @@ export interface HostOptions extends SetupOptions {
   readonly without?: readonly number[] | undefined;
   readonly acceptLoss?: readonly string[] | undefined;
   readonly onPrepared?: (config: NodeConfig) => Promise<void>;
+  /** In a thread, which must close its gRPC connections before it ends. */
+  readonly beforeEnd?: ThreadSide["beforeEnd"];
   readonly onProgress: OnProgress;
   readonly onWaiting: (text: string) => void;
 }
@@ -113,6 +116,7 @@ function prepared<T>(
   run: (world: World, prepared: Prepared, steps: Parameters<typeof takeOver>[2]) => Promise<T>,
 ): Promise<T> {
   const line = new NodeLine(options.onWaiting);
+  options.beforeEnd?.(() => line.close());
   const work = async (world: World) => {
     const found = await prepareTakeover(world, sourceOf(from), options);
     const { config, setup, nodeSettings } = found;

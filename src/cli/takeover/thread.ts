@@ -5,7 +5,7 @@ import { readHttp, type NodeConfig } from "../../node/config.js";
 import { serveHttp, type HttpServer } from "../../platform/host/http/metrics-health-server.js";
 import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
 import { uptimeMs } from "../../platform/host/process/args-env-stdio.js";
-import { threadSide } from "../../platform/host/threads/thread.js";
+import { threadSide, type ThreadSide } from "../../platform/host/threads/thread.js";
 import { reportLines } from "../../tools/takeover/plan/build-takeover-report.js";
 import { cameLaterHere, takeOverHere } from "./take-over-here.js";
 import type { From } from "./node-settings-source.js";
@@ -18,7 +18,8 @@ export interface ThreadData {
 
 const PROGRESS_EVERY_MS = 10_000;
 
-async function run({ from, level }: ThreadData): Promise<void> {
+async function run({ data, beforeEnd }: ThreadSide): Promise<void> {
+  const { from, level } = data as ThreadData; // passed by node-startup-hook.ts
   if (await cameLaterHere(from)) return;
   const log = openLog({ level });
   let lines = log.logger({}, null);
@@ -27,6 +28,7 @@ async function run({ from, level }: ThreadData): Promise<void> {
   const servers: HttpServer[] = [];
   try {
     const { did, report, notes } = await takeOverHere(from, {
+      beforeEnd,
       async onPrepared(config) {
         lines = log.logger({ node: config.nodeId }, null);
         servers.push(...(await serveProbes(config, () => doing)));
@@ -61,4 +63,4 @@ async function serveProbes({ settings }: NodeConfig, doing: () => string): Promi
 }
 
 const side = threadSide();
-if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // passed by node-startup-hook.ts
+if (side !== null) run(side).then(side.ready, side.failed);

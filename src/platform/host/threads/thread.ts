@@ -39,7 +39,8 @@ export interface ThreadSide {
   handle(question: string, handler: (argument: unknown) => unknown): void;
   /**
    * Sets the callback that runs when the thread fails or the process exits, but not on `terminate`. It may run more
-   * than once. An exiting process blocks until it returns.
+   * than once, and must not throw. An exiting process waits up to a second for it. A thread that serves gRPC must close
+   * its hub here: Node aborts if it stops a thread that is receiving a new HTTP/2 stream (nodejs/node#38418).
    */
   beforeEnd(cleanUp: () => void): void;
 }
