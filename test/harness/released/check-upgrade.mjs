@@ -250,7 +250,9 @@ async function refuses(id, build) {
   const node = nodes.get(id);
   if (onZooKeeper && node.exitCode === null) await stop(id); // a released broker without a quorum keeps retrying
   // Before 0.6.0, Node can abort an exiting node whose controller is receiving a stream: see failure-exit.e2e.test.ts.
-  const abortedAtExit = node.signalCode === "SIGABRT" && /node failed: exiting.*onread->IsFunction/s.test(reason);
+  const mayAbort = /^0\.[1-5]\./.test(JSON.parse(readFileSync(join(build, "package.json"))).version);
+  const abortedAtExit =
+    mayAbort && node.signalCode === "SIGABRT" && /node failed: exiting.*onread->IsFunction/s.test(reason);
   if (!onZooKeeper && !node.exitCode && !abortedAtExit) throw new Error(`a node of ${commit} should exit: ${reason}`);
   await start(id, here);
 }
