@@ -108,7 +108,8 @@ export function makeProgram(): Command {
       "kontiki help topics",
     );
   for (const add of COMMANDS) add(program);
-  return groupHelp(program);
+  // Otherwise, the value in `produce --key -Vx` would be parsed as -V. Set last, so that subcommands do not inherit it.
+  return groupHelp(program.enablePositionalOptions());
 }
 
 export function run(): Promise<unknown> {

@@ -9,6 +9,9 @@ import type { Instead, Rule } from "./translation-rule-types.js";
 /** Options that Kafka's scripts accept before their subcommand. */
 const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config|--profile)(=|$)/;
 
+/** Only the root command has this option, but it is also accepted after a subcommand. */
+const isVersion = (word: string | undefined): boolean => word === "-V" || word === "--version";
+
 /** Reports an error for a known option that has no exact equivalent. @param words the arguments after `kontiki` */
 export function inOurWords(program: Command, words: readonly string[]): readonly string[] {
   let [command, rest] = [program, words];
@@ -16,13 +19,14 @@ export function inOurWords(program: Command, words: readonly string[]): readonly
   const typed: string[] = [];
   while (command.subcommands().length > 0) {
     const step = subcommandIn(command, path.join(" "), rest);
-    if (step === null) return [...typed, ...rest];
+    if (step === null) return isVersion(rest.find((word) => word !== "help")) ? ["--version"] : [...typed, ...rest];
     [command, rest] = [step.command, step.rest];
     path.push(command.name());
     if (!step.isDefault) typed.push(command.name());
   }
   const connects = command.options.some(({ long }) => long === "--bootstrap");
-  return [...typed, ...translated(command, { ...(connects && CONNECTION), ...OPTIONS[path.join(" ")] }, rest)];
+  const ours = translated(command, { ...(connects && CONNECTION), ...OPTIONS[path.join(" ")] }, rest);
+  return isVersion(ours[0]) ? ours : [...typed, ...ours];
 }
 
 interface Step {
@@ -67,6 +71,7 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
   const rest = [...given];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     if (word === "--") return [...words, "--", ...operands, ...rest];
+    if (isVersion(word)) return [word];
     const [flag, attached] = splitOption(word);
     const own = command.options.find(({ long, short }) => long === flag || short === flag);
     const rule = own === undefined && flag.startsWith("-") ? rules[flag] : undefined;
