@@ -103,7 +103,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     return exit(1, log);
   };
   const stop = (why: string) => {
-    // A second signal ends the process immediately.
+    // A second signal ends the process without a controlled shutdown.
     if (stopping) return uptimeMs() - askedMs < DUPLICATE_SIGNAL_MS ? undefined : exit(1, log);
     stopping = true;
     askedMs = uptimeMs();

@@ -9,7 +9,7 @@ import type { ThreadData } from "./thread.js";
 
 /**
  * Migrates Kafka's log directories in place if `kontiki.takeover` is set and the migration is incomplete. As during any
- * startup, a signal ends the process immediately.
+ * startup, a signal ends the process without waiting for the migration.
  *
  * @returns the settings read from `source`
  * @throws `TakeoverRejected`, `SettingsError`
