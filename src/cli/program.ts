@@ -108,8 +108,7 @@ export function makeProgram(): Command {
       "kontiki help topics",
     );
   for (const add of COMMANDS) add(program);
-  // Otherwise, the value in `produce --key -Vx` would be parsed as -V. Set last, so that subcommands do not inherit it.
-  return groupHelp(program.enablePositionalOptions());
+  return groupHelp(program);
 }
 
 export function run(): Promise<unknown> {

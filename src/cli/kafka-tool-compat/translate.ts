@@ -1,16 +1,14 @@
 /**
  * Translates command lines in the syntax of Kafka's scripts and kcat into Kontiki's syntax before they are parsed. A
- * command's own options are never translated, so a native command line is unchanged.
+ * command's own options are never translated, so a native command line keeps its meaning.
  */
 import type { Command } from "../command.js";
 import { ACTIONS, CONNECTION, OPTIONS } from "./option-translation-table.js";
+import { protectValues } from "./protect-values.js";
 import type { Instead, Rule } from "./translation-rule-types.js";
 
 /** Options that Kafka's scripts accept before their subcommand. */
 const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config|--profile)(=|$)/;
-
-/** Only the root command has this option, but it is also accepted after a subcommand. */
-const isVersion = (word: string | undefined): boolean => word === "-V" || word === "--version";
 
 /** Reports an error for a known option that has no exact equivalent. @param words the arguments after `kontiki` */
 export function inOurWords(program: Command, words: readonly string[]): readonly string[] {
@@ -19,14 +17,14 @@ export function inOurWords(program: Command, words: readonly string[]): readonly
   const typed: string[] = [];
   while (command.subcommands().length > 0) {
     const step = subcommandIn(command, path.join(" "), rest);
-    if (step === null) return isVersion(rest.find((word) => word !== "help")) ? ["--version"] : [...typed, ...rest];
+    if (step === null) return [...typed, ...protectValues(command, rest)];
     [command, rest] = [step.command, step.rest];
     path.push(command.name());
     if (!step.isDefault) typed.push(command.name());
   }
   const connects = command.options.some(({ long }) => long === "--bootstrap");
   const ours = translated(command, { ...(connects && CONNECTION), ...OPTIONS[path.join(" ")] }, rest);
-  return isVersion(ours[0]) ? ours : [...typed, ...ours];
+  return [...typed, ...protectValues(command, ours)];
 }
 
 interface Step {
@@ -71,7 +69,6 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
   const rest = [...given];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     if (word === "--") return [...words, "--", ...operands, ...rest];
-    if (isVersion(word)) return [word];
     const [flag, attached] = splitOption(word);
     const own = command.options.find(({ long, short }) => long === flag || short === flag);
     const rule = own === undefined && flag.startsWith("-") ? rules[flag] : undefined;
