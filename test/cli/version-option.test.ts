@@ -52,6 +52,10 @@ test.each(["help --help", "help -h topics", "help -- topics", "help --bootstrap 
   },
 );
 
+test("a name that begins with -V is an argument after --", () => {
+  expect(parse("topics delete --yes -- -Vorders")).toMatchObject({ yes: true });
+});
+
 const everyCommand = descendants(makeProgram()).map((command) => command.path().replace(/^kontiki ?/, ""));
 
 test.each(["-V", "--version"])("%s prints the version after any command", (flag) => {
