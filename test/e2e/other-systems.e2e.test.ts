@@ -26,7 +26,8 @@ test.each(["win32", "darwin"])(
     const port = await freeRow(1);
     const data = path.join(work, `data-${platform}`);
     const args = ["dev", "--nodes", "1", "--port", String(port), "--data", data];
-    const { child: dev, printed } = launchKontiki(args, { env: { NODE_OPTIONS: `--require=${fake}` } });
+    const env = { NODE_OPTIONS: `--require=${fake}`, TEMP: work }; // on Windows, os.tmpdir() reads TEMP
+    const { child: dev, printed } = launchKontiki(args, { env });
     try {
       await until(60_000, "it is ready", () => printed.stdout.includes("Ctrl-C stops it."));
       dev.kill("SIGINT");
