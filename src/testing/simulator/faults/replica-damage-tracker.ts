@@ -102,9 +102,9 @@ export class ReplicaDamageTracker {
     return (this.#image = controllerAmong(this.cluster)?.image ?? this.#image);
   }
 
-  replicasOn(node: SimNode): readonly StoredReplica[] {
+  replicasOn(node: SimNode, find = stored): readonly StoredReplica[] {
     const { image } = this;
-    return image === null ? [] : [...partitionsOf(image)].flatMap(([state, topic]) => stored(node, topic, state) ?? []);
+    return image === null ? [] : [...partitionsOf(image)].flatMap(([state, topic]) => find(node, topic, state) ?? []);
   }
 
   segmentsOf({ node, state, directory }: StoredReplica, view: "written" | "durable" = "written") {
@@ -201,11 +201,13 @@ export class ReplicaDamageTracker {
         .filter((redo) => `${parentDirectory(path)}/${parentDirectory(redo.path)}` === replica.directory)
         .reduce((first, { bytes }) => Math.min(first, baseOffsetAt(bytes)), recoveryPointOf(replica));
     const [root, isSilent] = [parentDirectory(path), how.is !== "flipped"];
-    const affected = this.#replicasIn(node, root).map((replica) => ({
+    // The journal also covers the logs that a reassignment has removed, until the broker deletes them.
+    const affected = this.#replicasIn(node, root, onDisk).map((replica) => ({
       replica,
       loss: { batches: [], tailFrom: tailOf(replica), isSilent },
     }));
-    if (affected.length === 0 || !affected.every(({ replica, loss }) => this.survives(replica, loss))) return false;
+    const assigned = affected.filter(({ replica }) => isAssigned(node, replica.state));
+    if (assigned.length === 0 || !assigned.every(({ replica, loss }) => this.survives(replica, loss))) return false;
     for (const { replica, loss } of affected)
       if (node.isUp) this.#repairOf(this.#add(replica, loss)).unaware = node.current;
       else this.#add(replica, loss);
@@ -243,8 +245,8 @@ export class ReplicaDamageTracker {
     }
   }
 
-  #replicasIn(node: SimNode, root: string): readonly StoredReplica[] {
-    return this.replicasOn(node).filter(({ directory }) => parentDirectory(directory) === root);
+  #replicasIn(node: SimNode, root: string, find = stored): readonly StoredReplica[] {
+    return this.replicasOn(node, find).filter(({ directory }) => parentDirectory(directory) === root);
   }
 
   // ---- repairs
@@ -283,7 +285,7 @@ export class ReplicaDamageTracker {
     const state = this.image === null ? null : partitionOf(this.image, damage);
     const replica = state === null ? null : stored(node, topic, state);
     const own = rowOf(node, damage);
-    if (state === null || !state.replicas.some((id) => id === node.id))
+    if (state === null || !isAssigned(node, state))
       return own === undefined && node.isReady ? null : `${name} is not removed`;
     const repair = this.#repairOf(damage);
     if (repair.unaware?.process.ended === false) return `node ${node.id} has not restarted`;
@@ -369,8 +371,16 @@ function failedSyncEndOf({ node, topic, state, directory }: StoredReplica): numb
   return Math.min(ofAllLogs?.get(`${topic}-${state.index}`) ?? Infinity, copied === "" ? Infinity : Number(copied));
 }
 
-/** @returns null unless the replica is assigned to the node, and exactly one of its working disks has it */
+function isAssigned(node: SimNode, { replicas }: PartitionImage): boolean {
+  return replicas.some((id) => id === node.id);
+}
+
 function stored(node: SimNode, topic: string, state: PartitionImage): StoredReplica | null {
+  return isAssigned(node, state) ? onDisk(node, topic, state) : null;
+}
+
+/** @returns null unless exactly one of the node's working disks has the partition's log */
+function onDisk(node: SimNode, topic: string, state: PartitionImage): StoredReplica | null {
   const { disk } = node.machine;
   const [directory, second] = node.logDirs
     .map((root) => `${root}/${topic}-${state.index}`)
@@ -379,7 +389,7 @@ function stored(node: SimNode, topic: string, state: PartitionImage): StoredRepl
       return metadata !== null && decodePartitionMetadata(metadata) === state.topicId;
     });
   if (directory === undefined || second !== undefined || disk.volume(directory).failed) return null;
-  return state.replicas.some((id) => id === node.id) ? { node, topic, state, directory } : null;
+  return { node, topic, state, directory };
 }
 
 function partitionOf(
