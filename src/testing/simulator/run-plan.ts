@@ -184,9 +184,7 @@ class Running {
     const removed = () => this.#corruption.removedNodes.find(inCore);
     if (this.#corruption.affectedNodes.some(inCore) || removed() !== undefined) {
       this.#faults.end(() => true); // to repair a disk or become a voter, a node needs the others
-      await this.#until(
-        "repair",
-        REPAIR_MAX_MS,
+      await this.#untilRepaired(
         () =>
           this.#corruption.unrepaired(inCore) ??
           (removed() === undefined ? null : `node ${removed()} was removed from the quorum and is not back`),
@@ -231,6 +229,14 @@ class Running {
     while (!this.#isOver() && stranded.kill());
   }
 
+  async #untilRepaired(lacks: () => string | null): Promise<void> {
+    const halfwayMs = this.#sim.nowMs + REPAIR_MAX_MS / 2;
+    await this.#until("repair", REPAIR_MAX_MS, () => {
+      if (this.#sim.nowMs >= halfwayMs) this.#operator.unthrottleScrub();
+      return lacks();
+    });
+  }
+
   async #healed(): Promise<void> {
     if (this.#isOver()) return;
     this.#phase = "healed";
@@ -240,7 +246,7 @@ class Running {
     await this.#runUntil(this.#sim.nowMs + CALM_MS);
     const boundMs = this.plan.phases.healedMs;
     await this.#until("healed-liveness", boundMs, () => unhealthyReason(this.#cluster));
-    await this.#until("repair", REPAIR_MAX_MS, () => this.#corruption.unrepaired(() => true));
+    await this.#untilRepaired(() => this.#corruption.unrepaired(() => true));
     const workload = this.#workload;
     if (this.#isOver() || workload === null) return;
     const { balancedMs } = this.plan.phases;

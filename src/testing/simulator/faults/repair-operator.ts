@@ -22,9 +22,12 @@ import type { CorruptionTracker } from "./corruption-tracker.js";
 
 /** The interval between the operator's attempts. */
 const RETRY_INTERVAL_MS = 5_000;
+const SCRUB_RATE = "kontiki.log.scrub.bytes.per.second";
+const DEFAULT_SCRUB_RATE = 4 * 1024 * 1024;
 
 export class RepairOperator {
   readonly #actedMs = new WeakMap<Incarnation, number>();
+  #scrubChangedMs = -Infinity;
 
   constructor(
     readonly cluster: SimCluster,
@@ -46,6 +49,28 @@ export class RepairOperator {
       this.#actedMs.set(current, sim.nowMs);
       sim.at(sim.nowMs, () => this.#act(node, current, path));
     }
+  }
+
+  /**
+   * Raises a throttled scrub to its default rate, as `kontiki brokers alter` does. Plans throttle it so that faults
+   * interrupt a pass, and one pass can then take longer than the time limit for repairs.
+   */
+  unthrottleScrub(): void {
+    const { sim, nodes } = this.cluster;
+    const current = nodes.find(({ isReady }) => isReady)?.current;
+    const services = current?.broker?.services;
+    if (!current || services === undefined || sim.nowMs < this.#scrubChangedMs + RETRY_INTERVAL_MS) return;
+    if (services.settings.number(SCRUB_RATE) >= DEFAULT_SCRUB_RATE) return;
+    this.#scrubChangedMs = sim.nowMs;
+    sim.say("operator", () => "the scrub gets its default rate");
+    const operations = [{ name: SCRUB_RATE, op: "set", value: String(DEFAULT_SCRUB_RATE) }] as const;
+    const resources = [{ type: "broker", name: "", operations }] as const;
+    const alter = async () => {
+      const command = { kind: "incremental-alter-configs", validateOnly: false, resources } as const;
+      await services.coordination.admin(command, RETRY_INTERVAL_MS);
+    };
+    const { broker } = current.worlds;
+    broker.life.after(0, () => broker.own(alter(), "changing the scrub's rate"));
   }
 
   /**
