@@ -6,6 +6,7 @@ import type { Entry, Snapshot } from "../../../src/controller/raft/types.js";
 import { makeDirectoryDurably } from "../../../src/platform/world/atomic-file.js";
 import { MemoryDisk, PowerLost } from "../../broker/log/memory-disk.js";
 import { Incarnation } from "../../broker/log/world.js";
+import { drawsFrom } from "../../draws.js";
 import { member } from "./cluster.js";
 
 const FOLDER = "q/log";
@@ -190,6 +191,86 @@ describe("the log on disk", () => {
         expect(failAt).toBeLessThan(500);
       }
     }
+  });
+
+  test.each([
+    ["in one file", 10_000, false],
+    ["across files", 400, false],
+    ["after a snapshot", 10_000, true],
+  ])("repeated power losses that drop any pages of a write %s never look like corruption", async (_, bytes, resets) => {
+    for (let seed = 1; seed <= 100; seed++) {
+      const draw = drawsFrom(seed);
+      const disk = new MemoryDisk();
+      let acknowledged = 0;
+      for (let round = 0; round < 4; round++) {
+        const { store, restored } = await open(disk, bytes);
+        let last = restored.log.last.index;
+        expect([restored.corrupt, last >= acknowledged], `seed ${seed}, round ${round}`).toEqual([false, true]);
+        await store.write([save(1)]);
+        if (resets) {
+          const to = { index: (last += 5), term: 1 };
+          await store.snapshots.write(to, MEMBERS, [Buffer.from("state")].values());
+          await store.write([{ do: "reset", to }]);
+        }
+        acknowledged = last;
+        disk.failAt = disk.steps + 1 + draw(10);
+        try {
+          await store.write([append(...entries(last + 1, last + 6))]);
+          acknowledged += 6;
+        } catch (error) {
+          expect(error).toBeInstanceOf(PowerLost);
+        }
+        disk.failAt = Infinity;
+        disk.powerLoss(draw);
+      }
+    }
+  });
+
+  describe("a hole after the durable index", () => {
+    const DURABLE = `${FOLDER}/durable`;
+    /** Entries 3 and 4 were synced, but the durable index is still 2. */
+    async function interrupted(): Promise<MemoryDisk> {
+      const disk = await filled(entries(1, 2), 10_000);
+      const before = Buffer.from(disk.file(DURABLE));
+      await (await open(disk, 10_000)).store.write([append(entry(3), entry(4))]);
+      disk.put(DURABLE, before);
+      return disk;
+    }
+    const dropThird = (disk: MemoryDisk) =>
+      disk.damage(logFiles(disk)[0] as string, (bytes) => Buffer.from(bytes).fill(0, 32 + 2 * 49, 32 + 3 * 49));
+
+    test.each<[string, boolean, (index: Buffer) => Buffer]>([
+      ["is a torn write if the index is intact", false, (index) => index],
+      ["is corruption if the first slot is corrupt", true, (index) => index.fill(7, 10, 11)],
+      ["is corruption if the second slot is corrupt", true, (index) => index.fill(7, 522, 523)],
+      ["is corruption if the second slot is missing", true, (index) => index.subarray(0, 512)],
+      ["is corruption if 0.5.0 wrote the index", true, (index) => index.fill(0, 20, 512).subarray(0, 532)],
+      ["is corruption if 0.5.0 overwrote the index", true, (index) => index.fill(7, 20, 24).fill(7, 532)],
+    ])("%s", async (_, damaged, change) => {
+      const disk = await interrupted();
+      disk.damage(DURABLE, (index) => change(Buffer.from(index)));
+      dropThird(disk);
+      expect(await held(disk)).toEqual({ text: texts(1, 2), damaged });
+    });
+
+    test("is corruption once a restart has recovered the entries, because it acknowledges them", async () => {
+      const disk = await interrupted();
+      expect(await held(disk)).toEqual({ text: texts(1, 4), damaged: false });
+      const next = disk.afterPowerLoss("nothing");
+      dropThird(next);
+      expect(await held(next)).toEqual({ text: texts(1, 2), damaged: true });
+    });
+
+    test("is corruption once a restart has read a later index from the page cache", async () => {
+      const disk = await interrupted();
+      const stale = Buffer.from(disk.file(DURABLE));
+      await open(disk);
+      Object.assign(disk.node(DURABLE) ?? {}, { durable: stale }); // the sync has failed
+      await open(disk);
+      const next = disk.afterPowerLoss("nothing");
+      dropThird(next);
+      expect(await held(next)).toEqual({ text: texts(1, 2), damaged: true });
+    });
   });
 
   test("a power loss at any step of recovery changes nothing", async () => {

@@ -1,8 +1,11 @@
 /**
  * Recovers the Raft log. A torn tail, which was never acknowledged, is truncated. An invalid record counts as
- * corruption if a later record follows it in this file or the next, or if it is below the durable index. The affected
- * files are then kept under another name for an operator, and the member may lack acknowledged entries. Recovery is
- * idempotent, even if it crashes partway.
+ * corruption if it is at or below the durable index, or if another file follows. The affected files are then kept under
+ * another name for an operator, and the member may lack acknowledged entries. Recovery is idempotent, even if it crashes
+ * partway.
+ *
+ * A power loss can keep a later page of an unsynced write and drop an earlier one. A valid record after the invalid one
+ * therefore counts as corruption only if the durable index itself may be too low.
  */
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { World } from "../../../platform/world/world.js";
@@ -27,12 +30,16 @@ interface Reading {
   readonly segments: SegmentFile[];
 }
 
-/** @param marked the durable index */
+/**
+ * @param marked the durable index
+ * @param isExact whether no entry after the durable index can have been acknowledged
+ */
 export async function recoverLog(
   world: World,
   directory: string,
   marked: Index,
   note: (corruption: string) => Promise<void>,
+  isExact = false,
 ): Promise<RecoveredLog> {
   const names = (await world.disk.list(directory))
     .filter((entry) => entry.kind === "file" && /^\d{20}\.log$/.test(entry.name))
@@ -44,14 +51,16 @@ export async function recoverLog(
     const read = await world.disk.readFile(path);
     if (read === null) continue;
     const bytes = Buffer.from(read.buffer, read.byteOffset, read.byteLength);
-    const lastFile = i === names.length - 1;
+    const first = Number(name.slice(0, 20));
+    const isTorn = (at: number, last: Index) =>
+      i === names.length - 1 && last >= marked && (isExact || !laterRecordFrom(bytes, at, last));
     const head = decodeSegmentHead(bytes);
-    if (head === null && lastFile && log.last.index >= marked && !laterRecordFrom(bytes, 0, log.last.index)) {
+    if (head === null && isTorn(0, first - 1)) {
       world.logger.warn({ file: path, bytes: bytes.length }, "removed an incomplete new log file");
       await world.disk.unlink(path);
       break;
     }
-    if (head === null || !follows(log, head, Number(name.slice(0, 20)))) {
+    if (head === null || !follows(log, head, first)) {
       corruption = `${path} is not contiguous with the preceding entry ${log.last.index}`;
       await note(corruption);
       await setAside(world, directory, names.slice(i));
@@ -60,7 +69,7 @@ export async function recoverLog(
     const end = readRecords(world, path, bytes, head, log);
     rewriteUnsynced(log.segments.at(-1), bytes, marked);
     if (end < bytes.length) {
-      const torn = lastFile && log.last.index >= marked && !laterRecordFrom(bytes, end, log.last.index);
+      const torn = isTorn(end, log.last.index);
       if (torn)
         world.logger.warn(
           { file: path, position: end, bytes: bytes.length - end, last: log.last.index },

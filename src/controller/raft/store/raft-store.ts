@@ -68,7 +68,7 @@ export class RaftStore {
     const { whole, broken } = await snapshots.recover();
     const [snapshot = null, previousSnapshot = null] = whole;
     const marker = await DurableIndex.open(world, `${logDirectory}/durable`);
-    const read = await recoverLog(world, logDirectory, marker.index, note);
+    const read = await recoverLog(world, logDirectory, marker.index, note, marker.wasExact);
     const fit = fitToSnapshot(read, snapshot);
     const end = endOf(fit);
     // A corrupt snapshot had everything up to its index, so the log has to reach that far.
@@ -91,6 +91,7 @@ export class RaftStore {
     }
     const log = new LogFiles(world, diskSpace, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
     if (!fit.kept) await log.reset(fit.base);
+    await diskSpace.retryWhileFull(() => marker.confirm(log.lastIndex));
     const entries = new InMemoryLog(fit.base, {
       index: snapshot?.index ?? 0,
       members: snapshot?.members ?? NO_MEMBERS,

@@ -7,8 +7,8 @@
  *               kind uint8, payload
  *
  * A record's CRC-32C covers all its other fields, including the previous record's checksum (the chain). This detects
- * reordered, missing or foreign records. Each record can still be verified on its own, which lets recovery distinguish
- * a torn tail from corruption.
+ * reordered, missing or foreign records. Each record can still be verified on its own, which lets recovery find the
+ * records after a corrupt one.
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { crc32c, crc32cParts } from "../../../platform/base/crc32c.js";
@@ -101,7 +101,7 @@ export function* recordsOf(bytes: Buffer, { chain }: SegmentHead): IterableItera
   }
 }
 
-/** Whether a valid later record exists after `from`. That indicates corruption, since nothing follows a torn write. */
+/** Whether a valid record with an index above `last` exists at or after the position `from`. */
 export function laterRecordFrom(bytes: Buffer, from: number, last: Index): boolean {
   for (let at = from; at + RECORD_HEAD_BYTES <= bytes.length; at++) {
     const index = readUint64(bytes, at + 12);
