@@ -273,6 +273,14 @@ describe("the log on disk", () => {
     });
   });
 
+  test("is not opened while a full disk prevents rewriting the durable index", async () => {
+    const disk = await filled(entries(1, 2), 10_000);
+    disk.full = true;
+    await expect(open(disk)).rejects.toMatchObject({ code: "full" });
+    disk.full = false;
+    expect(await held(disk)).toEqual({ text: texts(1, 2), damaged: false });
+  });
+
   test("a power loss at any step of recovery changes nothing", async () => {
     const disk = await filled(entries(1, 8));
     const files = logFiles(disk);
@@ -385,6 +393,24 @@ describe("snapshots", () => {
           );
         if (finished) break;
       }
+    }
+  });
+
+  test("replace a longer, divergent log without a report of corruption, even if recovery is interrupted", async () => {
+    const disk = await filled();
+    const { store } = await open(disk);
+    await store.write([save(2)]);
+    await store.snapshots.write({ index: 7, term: 2 }, MEMBERS, [Buffer.from("state")].values());
+    for (let failAt = 1, finished = false; !finished; failAt++) {
+      expect(failAt).toBeLessThan(200);
+      const first = disk.afterPowerLoss("nothing");
+      first.failAt = failAt;
+      finished = await open(first).then(
+        () => true,
+        () => false,
+      );
+      const { corrupt, log } = (await open(first.afterPowerLoss("nothing"))).restored;
+      expect([corrupt, log.last], `step ${failAt}`).toEqual([false, { index: 7, term: 2 }]);
     }
   });
 

@@ -70,8 +70,10 @@ export class DurableIndex {
    * @throws DiskFault "full"
    */
   async confirm(index: Index): Promise<void> {
-    if (this.sequence === 0) await this.rewrite();
-    await (index > this.value ? this.set(index) : this.rewrite());
+    do {
+      this.#write(Math.max(index, this.value));
+      await this.file.sync();
+    } while (this.sequence < 2);
   }
 
   /** Writes and syncs the same value again: a sync of a clean file might not reach the disk. */

@@ -75,7 +75,8 @@ export class RaftStore {
     const lost = broken.find((one) => one.index > end.index);
     if (lost !== undefined)
       await note(`the snapshot at entry ${lost.index} is corrupt, and the log ends at ${end.index}`);
-    if (marker.index > end.index)
+    // An interrupted snapshot installation may leave a log that is intact, and longer than the snapshot.
+    if (marker.index > Math.max(end.index, endOf(read).index))
       await note(`entry ${marker.index} was flushed to disk, but the log ends at ${end.index}`);
     if (fit.unreachable)
       await note(`the log begins at entry ${read.base.index + 1}, and no snapshot covers the entries before it`);
@@ -90,6 +91,7 @@ export class RaftStore {
       }
     }
     const log = new LogFiles(world, diskSpace, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
+    if (!corrupt) await diskSpace.retryWhileFull(() => marker.lower(end.index));
     if (!fit.kept) await log.reset(fit.base);
     await diskSpace.retryWhileFull(() => marker.confirm(log.lastIndex));
     const entries = new InMemoryLog(fit.base, {
