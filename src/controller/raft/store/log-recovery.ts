@@ -1,8 +1,8 @@
 /**
  * Recovers the Raft log. A torn tail, which was never acknowledged, is truncated. An invalid record counts as
  * corruption if it is at or below the durable index, or if another file follows. The affected files are then kept under
- * another name for an operator, and the member may lack acknowledged entries. Recovery is idempotent, even if it crashes
- * partway.
+ * another name for an operator, and the member may lack acknowledged entries. Recovery is idempotent, even if it
+ * crashes partway.
  *
  * A power loss can keep a later page of an unsynced write and drop an earlier one. A valid record after the invalid one
  * therefore counts as corruption only if the durable index itself may be too low.
