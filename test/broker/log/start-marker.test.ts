@@ -152,3 +152,21 @@ test.each(["kill", "power"] as const)(
     expect([...starts].sort((a, b) => a - b)).toEqual([2, 20]);
   },
 );
+
+test.each([
+  ["DeleteRecords", 12],
+  ["disk pressure", 0],
+  ["retention", 0],
+])("if tiering is enabled while %s saves the producers' state, the log starts at %i", async (cause, start) => {
+  const { log, machine } = await onFullDisk();
+  machine.disk.fault({ full: false });
+  append(log, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  await write(log, 0);
+  machine.disk.fault({ stalled: true });
+  const deletion = DELETIONS[cause]?.(log);
+  await sim.sleep(100);
+  log.setTiered({ start: 0, end: 0 });
+  machine.disk.fault({ stalled: false });
+  await deletion;
+  expect(log.start).toBe(start);
+});

@@ -46,8 +46,9 @@ export class LogStart {
    * Durably advances the log start offset. If the disk stays full, it resolves early and `durableStart` follows later.
    * A tiered log may then advance less far.
    * @param roll seals the active segment; needed if `to` may be the end of that segment
+   * @param isWanted checked again right before the log start offset changes
    */
-  async raise(to: number, roll?: () => void): Promise<void> {
+  async raise(to: number, roll?: () => void, isWanted = () => true): Promise<void> {
     if (to <= this.state.start) return;
     if (to > this.state.end)
       throw new LogError(
@@ -58,10 +59,16 @@ export class LogStart {
     const isUploaded = to > (this.state.tiered?.start ?? Infinity);
     if (!isUploaded && this.state.producers.size > 0) await unlessExhausted(() => this.#saveProducersBelow(to, roll));
     const start = isUploaded ? await this.#saveStateBelow(to) : to;
-    if (start <= this.state.start || (await unlessExhausted(() => this.#raise(start)))) return;
+    if (start <= this.state.start || !isWanted() || (await unlessExhausted(() => this.#raise(start)))) return;
     this.dropSegments();
     await this.removeDropped();
     await this.#saveAgain();
+  }
+
+  /** Does nothing if tiering is enabled meanwhile, because records must then be uploaded before they are deleted. */
+  #raiseToFreeSpace(to: number): Promise<void> {
+    const wasTiered = this.state.tiered !== null;
+    return this.raise(to, undefined, () => wasTiered || this.state.tiered === null);
   }
 
   /**
@@ -150,7 +157,7 @@ export class LogStart {
   }
 
   async deleteBelow(to: number): Promise<void> {
-    await this.raise(Math.min(to, this.state.end));
+    await this.#raiseToFreeSpace(Math.min(to, this.state.end));
     this.dropSegments();
     await this.removeDropped();
   }
@@ -302,7 +309,8 @@ export class LogStart {
     if (count === this.state.segments.length) await this.closeSegment(roll);
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start || this.state.tiered !== null) return this.dropSegments();
-    await this.raise(start);
+    await this.#raiseToFreeSpace(start);
+    if (this.state.start < start) return;
     const where = parsePartitionDirName(this.state.key);
     for (const { limit, ...gone } of deletions(facts, expired, before)) {
       const { events, logger } = this.services.world;
