@@ -300,9 +300,10 @@ export class PartitionLog implements CheckpointedLog {
   /**
    * Advances the log start offset for DeleteRecords or the leader's retention, and deletes the segments entirely below
    * it. On a full disk, `durableStart` may follow later.
+   * @param isWanted checked right before the log start offset changes
    */
-  raiseStart(to: Offset): Promise<void> {
-    return this.parts.taskQueue.run(() => this.parts.logStart.raise(to, () => this.parts.appender.roll()));
+  raiseStart(to: Offset, isWanted?: () => boolean): Promise<void> {
+    return this.parts.taskQueue.run(() => this.parts.logStart.raise(to, () => this.parts.appender.roll(), isWanted));
   }
 
   /** Oldest first; the last is the active one. */
@@ -317,9 +318,10 @@ export class PartitionLog implements CheckpointedLog {
     return this.parts.taskQueue.unlessWaiting(() => this.parts.logStart.closeSegment(() => this.parts.appender.roll()));
   }
 
-  /** Like `raiseStart`, but also deletes the segment files before it resolves. */
+  /** Like `dropLocal`, but also deletes the segment files before it resolves. */
   deleteBelow(to: Offset): Promise<void> {
-    return this.parts.taskQueue.unlessWaiting(() => this.parts.logStart.deleteBelow(to));
+    const isSameTier = this.watchTier();
+    return this.parts.taskQueue.unlessWaiting(() => this.parts.logStart.deleteBelow(to, isSameTier));
   }
 
   /** Applies new settings to subsequent operations. */
@@ -334,8 +336,17 @@ export class PartitionLog implements CheckpointedLog {
   // ---- tiered storage
 
   /** `maintain` applies no retention to a tiered log, because it does not know the segments in the bucket. */
-  setTiered(range: TieredRange | null): void {
+  setTiered(range: TieredRange | null, prefix = ""): void {
     this.#state.setTiered(range);
+    this.parts.logStart.tierPrefix = range === null ? null : prefix;
+  }
+
+  /**
+   * A deletion waits for the disk, and what it may delete depends on whether the log is tiered.
+   * @returns a function that is false once tiering has been enabled or disabled
+   */
+  watchTier(): () => boolean {
+    return this.parts.logStart.watchTier();
   }
 
   /** The segments, with the timestamps that `maintain` has verified. */
@@ -343,10 +354,11 @@ export class PartitionLog implements CheckpointedLog {
     return this.parts.logStart.retentionFacts();
   }
 
-  /** Like `raiseStart`, but skipped if the log is closed or waiting for disk space. */
+  /** Like `raiseStart`, but skipped if the log is closed or waits for disk space, or if tiering is switched first. */
   dropLocal(to: number): Promise<void> {
+    const isSameTier = this.watchTier();
     return this.parts.taskQueue.unlessWaiting(() =>
-      this.parts.logStart.raise(to).then(() => this.parts.logStart.dropSegments()),
+      this.parts.logStart.raise(to, undefined, isSameTier).then(() => this.parts.logStart.dropSegments()),
     );
   }
 

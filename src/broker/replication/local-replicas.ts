@@ -381,7 +381,7 @@ export class LocalReplicas {
   /** @returns whether anything changed */
   #setTier(replica: Replica, topic: TopicTier | undefined): boolean {
     const tier = topic === undefined ? null : { prefix: topic.prefix, row: rowOf(topic, replica.partition) };
-    replica.log.setTiered(tier?.row ?? null);
+    replica.log.setTiered(tier?.row ?? null, tier?.prefix);
     if (tier?.prefix === replica.tier?.prefix && tier?.row === replica.tier?.row) return false;
     replica.tier = tier;
     this.parts.tier?.onChange(replica);

@@ -153,20 +153,25 @@ test.each(["kill", "power"] as const)(
   },
 );
 
-test.each([
-  ["DeleteRecords", 12],
-  ["disk pressure", 0],
-  ["retention", 0],
-])("if tiering is enabled while %s saves the producers' state, the log starts at %i", async (cause, start) => {
+const enable = (log: PartitionLog) => log.setTiered({ start: 0, end: 0 }, "second");
+const SWITCHES = [
+  { cause: "disk pressure", change: "enabled", apply: enable },
+  { cause: "retention", change: "enabled", apply: enable },
+  { cause: "local retention", change: "disabled", apply: (log: PartitionLog) => log.setTiered(null) },
+  { cause: "local retention", change: "disabled and enabled again", apply: enable },
+].flatMap((one) => ["the disk", "another task"].map((waitsFor) => ({ ...one, waitsFor })));
+
+test.each(SWITCHES)("$cause deletes nothing if tiering is $change while it waits for $waitsFor", async (one) => {
   const { log, machine } = await onFullDisk();
   machine.disk.fault({ full: false });
   append(log, { producer: { id: 7n, epoch: 0, sequence: 0 } });
   await write(log, 0);
   machine.disk.fault({ stalled: true });
-  const deletion = DELETIONS[cause]?.(log);
+  const earlier = one.waitsFor === "another task" ? log.raiseStart(offset(3)) : null;
+  const deletion = DELETIONS[one.cause]?.(log);
   await sim.sleep(100);
-  log.setTiered({ start: 0, end: 0 });
+  one.apply(log);
   machine.disk.fault({ stalled: false });
-  await deletion;
-  expect(log.start).toBe(start);
+  await Promise.all([earlier, deletion]);
+  expect(log.start).toBe(earlier === null ? 0 : 3);
 });

@@ -120,3 +120,20 @@ test("once disabling has aligned the replicas' log start offsets, a new leader d
   await stage.sim.sleep(DELAY_MS);
   expect(startsOf(stage, [2, 3])).toEqual([0, 8]);
 });
+
+test("records that DeleteRecords removes stay deleted if tiering is enabled while the deletion is queued", async () => {
+  const stage = await TieredStage.make({ "remote.storage.enable": "false", "local.retention.bytes": "-2" });
+  await stage.write(13);
+  const { promise: queue, resolve: unblock } = Promise.withResolvers<undefined>();
+  const blocked = stage.replica().log.parts.taskQueue.run(() => queue);
+  const deletion = stage.services().replicas.deleteRecords(T0, { before: 8n, timeoutMs: 10_000 });
+  await stage.alter({ "remote.storage.enable": "true" });
+  await stage.sim.sleep(100);
+  unblock(undefined);
+  await blocked;
+  expect((await deletion).error).toBe("NOT_LEADER_OR_FOLLOWER");
+  await stage.deleteRecords(8);
+  await stage.until("the segments are uploaded", () => stage.row.end === 12);
+  expect(await stage.offsetOf(-2)).toBe(8);
+  expect(await stage.read(8)).toEqual(range(8, 13));
+});

@@ -26,6 +26,8 @@ import type { IndexVerifier } from "../read/index-verifier.js";
 const ROUND_SEGMENTS_MAX = 1000;
 
 export class LogStart {
+  /** The prefix of the log's objects, which is new each time that tiering is enabled. Null for an untiered log. */
+  tierPrefix: string | null = null;
   /** Segments that were removed from the log but are still on disk. */
   readonly #dropped = new Set<Segment>();
   /** Removals run one at a time, the oldest segment first, so that a crash leaves no hole. */
@@ -65,10 +67,9 @@ export class LogStart {
     await this.#saveAgain();
   }
 
-  /** Does nothing if tiering is enabled meanwhile, because records must then be uploaded before they are deleted. */
-  #raiseToFreeSpace(to: number): Promise<void> {
-    const wasTiered = this.state.tiered !== null;
-    return this.raise(to, undefined, () => wasTiered || this.state.tiered === null);
+  watchTier(): () => boolean {
+    const { tierPrefix } = this;
+    return () => this.tierPrefix === tierPrefix;
   }
 
   /**
@@ -156,8 +157,8 @@ export class LogStart {
     await unlessExhausted(() => this.writer.settle());
   }
 
-  async deleteBelow(to: number): Promise<void> {
-    await this.#raiseToFreeSpace(Math.min(to, this.state.end));
+  async deleteBelow(to: number, isWanted?: () => boolean): Promise<void> {
+    await this.raise(Math.min(to, this.state.end), undefined, isWanted);
     this.dropSegments();
     await this.removeDropped();
   }
@@ -309,7 +310,7 @@ export class LogStart {
     if (count === this.state.segments.length) await this.closeSegment(roll);
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start || this.state.tiered !== null) return this.dropSegments();
-    await this.#raiseToFreeSpace(start);
+    await this.raise(start, undefined, this.watchTier());
     if (this.state.start < start) return;
     const where = parsePartitionDirName(this.state.key);
     for (const { limit, ...gone } of deletions(facts, expired, before)) {

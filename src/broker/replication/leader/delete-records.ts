@@ -39,13 +39,16 @@ export async function deleteRecords(
   if (to < 0n || to > BigInt(replica.highWatermark)) return errorOutcome("OFFSET_OUT_OF_RANGE");
   const from = log.visibleStart;
   if (to > BigInt(from) && log.repair.holdsStart) return errorOutcome("KAFKA_STORAGE_ERROR");
+  const isSameTier = log.watchTier();
   if (replica.tier !== null) {
     const isCommitted = await tier?.commitStart(replica, Number(to), options.timeoutMs);
     if (replica.role.name !== "leader" || replica.epoch !== epoch) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
     if (isCommitted !== true) return errorOutcome("REQUEST_TIMED_OUT");
   }
   if (to > BigInt(from)) {
-    await log.raiseStart(toOffset(Number(to)));
+    await log.raiseStart(toOffset(Number(to)), isSameTier);
+    // A new tier may be uploading these records. Clients retry this error, and the retry commits the tier's start.
+    if (!isSameTier() && BigInt(log.start) < to) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
     waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start offset advanced by DeleteRecords");
     waiting.world.events.notePartition(replica, {
       kind: "log-start-moved",

@@ -72,7 +72,7 @@ export class LogStartAligner {
   async #raise(replica: Replica, to: number): Promise<void> {
     const { log } = replica;
     const from = log.start;
-    if (to > from) await this.parts.directories.attend(log, log.raiseStart(offset(to)));
+    if (to > from) await this.parts.directories.attend(log, log.raiseStart(offset(to), log.watchTier()));
     if (log.start === from) return;
     this.world.logger.info(
       { log: log.key, from, to: log.start },
