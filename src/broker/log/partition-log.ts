@@ -343,7 +343,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /**
    * A deletion waits for the disk, and what it may delete depends on whether the log is tiered.
-   * @returns a function that is false once tiering has been enabled or disabled
+   * @returns a function that tells whether the log still has its current tier, or still has none
    */
   watchTier(): () => boolean {
     return this.parts.logStart.watchTier();

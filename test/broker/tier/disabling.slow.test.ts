@@ -137,3 +137,32 @@ test("records that DeleteRecords removes stay deleted if tiering is enabled whil
   expect(await stage.offsetOf(-2)).toBe(8);
   expect(await stage.read(8)).toEqual(range(8, 13));
 });
+
+test("DeleteRecords takes effect if tiering is disabled while the deletion is queued", async () => {
+  const stage = await TieredStage.make({ "local.retention.bytes": "-2" }, [1]);
+  await stage.write(13);
+  await stage.until("the segments are uploaded", () => stage.row.end === 12);
+  const { promise: queue, resolve: unblock } = Promise.withResolvers<undefined>();
+  const blocked = stage.replica().log.parts.taskQueue.run(() => queue);
+  const deletion = stage.deleteRecords(8);
+  await stage.until("the tier's start is committed", () => stage.row.start === 8);
+  await stage.alter(DISABLED);
+  await stage.until("the replica is untiered", () => stage.replica().tier === null);
+  unblock(undefined);
+  await Promise.all([blocked, deletion]);
+  expect(await stage.offsetOf(-2)).toBe(8);
+});
+
+test("a follower's queued deletion is repeated if tiering is enabled meanwhile", async () => {
+  const stage = await TieredStage.make({ "remote.storage.enable": "false", "local.retention.bytes": "-2" });
+  await stage.write(13);
+  const { promise: queue, resolve: unblock } = Promise.withResolvers<undefined>();
+  const blocked = stage.replica(3).log.parts.taskQueue.run(() => queue);
+  const deletion = stage.deleteRecords(8);
+  await stage.until("the other replicas have deleted", () => startsOf(stage, [1, 2]).every((start) => start === 8));
+  await stage.alter({ "remote.storage.enable": "true" });
+  await stage.until("the follower is tiered", () => stage.replica(3).tier !== null);
+  unblock(undefined);
+  await Promise.all([blocked, deletion]);
+  expect(startsOf(stage)).toEqual([8, 8, 8]);
+});

@@ -140,7 +140,7 @@ function append(
   }
   replica.onLeaderHighWatermark(highWatermark);
   if (logStart <= log.start) return synced;
-  const raised = log.raiseStart(toOffset(Math.min(logStart, replica.highWatermark)));
+  const raised = log.raiseStart(toOffset(Math.min(logStart, replica.highWatermark)), log.watchTier());
   return synced === null ? raised : Promise.all([synced, raised]).then(() => undefined);
 }
 

@@ -46,9 +46,10 @@ export async function deleteRecords(
     if (isCommitted !== true) return errorOutcome("REQUEST_TIMED_OUT");
   }
   if (to > BigInt(from)) {
-    await log.raiseStart(toOffset(Number(to)), isSameTier);
-    // A new tier may be uploading these records. Clients retry this error, and the retry commits the tier's start.
-    if (!isSameTier() && BigInt(log.start) < to) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
+    // A new tier may be uploading these records. Clients retry the error, and the retry commits the tier's start.
+    const isWanted = () => isSameTier() || replica.tier === null;
+    await log.raiseStart(toOffset(Number(to)), isWanted);
+    if (!isWanted() && BigInt(log.start) < to) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
     waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start offset advanced by DeleteRecords");
     waiting.world.events.notePartition(replica, {
       kind: "log-start-moved",
