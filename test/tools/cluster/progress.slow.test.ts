@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { createTopics } from "../../../src/client/admin/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { leaderSkew, leaderSkewNote } from "../../../src/tools/cluster/leader-skew.js";
 import type { CatchUp } from "../../../src/tools/cluster/replication-status.js";
 import { status } from "../../../src/tools/cluster/status.js";
@@ -46,9 +47,13 @@ async function start(nodes: number, partitions: number, settings = {}) {
  */
 async function withFollower() {
   const on = await start(4, 4);
-  const controller = await on.run(async (client) => (await client.reportedState())?.controllerId);
   const leader = on.live.leaderOf("t", 0) ?? -1;
-  const follower = [2, 3, 4].find((id) => id !== leader && id !== controller) ?? -1;
+  const [follower = -1, controller = -1] = [2, 3, 4].filter((id) => id !== leader);
+  // A controller on the leader's node would fence the follower as soon as their link fails.
+  const elected = (await on.run(async (client) => (await client.reportedState())?.controllerId)) ?? -1;
+  const quorum = on.live.cluster.node(elected).current?.controller?.quorum;
+  if (elected !== controller) expect(await quorum?.transferLeadership(nodeId(controller))).toBe(true);
+  await on.live.sim.sleep(1_000);
   const link = on.live.sim.network.link(`n${leader}`, `n${follower}`);
   const fallBehind = async (records: number, bytes: number, bytesPerSecond: number) => {
     on.live.down(follower);

@@ -260,6 +260,7 @@ describe("an elected replica with a hole after a power loss", () => {
     await stage.start();
     await stage.leads(await stage.until("one is elected", () => stage.leaderOf("t", 0)));
     await stage.inSync(2);
+    await repaired(stage, stage.leaderOf("t", 0) ?? 1);
     expect(stage.replica().log.start).toBeGreaterThan(1);
     expect(await stage.read()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });

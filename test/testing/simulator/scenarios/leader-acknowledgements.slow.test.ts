@@ -112,7 +112,7 @@ for (const coordination of ["raft", "zookeeper"] as const)
     const cast: Cast = { nodes: 5, replicas: [1, 2, 3], settings };
     scenario(
       `${name} loses no record (${coordination})`,
-      coordination === "raft" ? { ...cast, controller: 5 } : { ...cast, coordination },
+      { ...cast, controller: 5, ...(coordination === "zookeeper" && { coordination }) },
       async (on) => {
         await on.pass(100);
         expect(on.controller()).toBe(5);

@@ -22,7 +22,7 @@ export interface Cast extends Setting {
   /** Defaults to 1. */
   readonly minIsr?: number;
   readonly topic?: { readonly [name: string]: string };
-  /** The quorum leader at the start of the scenario. Defaults to whichever node was elected. */
+  /** The active controller at the start of the scenario. Defaults to whichever node was elected. */
   readonly controller?: number;
 }
 
@@ -92,11 +92,16 @@ async function perform(
 }
 
 async function open(
-  { stage, until, createTopic, isr, end, leadQuorum }: Actors,
+  { stage, until, createTopic, isr, end, leadQuorum, controller: elected }: Actors,
   { replicas = [], minIsr = 1, topic = {}, controller }: Cast,
 ): Promise<void> {
   const { cluster } = stage;
-  stage.sim.at(0, () => cluster.start());
+  if (controller !== undefined && cluster.ensemble.length > 0) {
+    // ZooKeeper elects the first broker that asks.
+    stage.sim.at(0, () => [...cluster.ensemble, cluster.node(controller)].forEach((host) => host.start()));
+    await until(`node ${controller} is the controller`, () => elected() === controller);
+  }
+  stage.sim.at(stage.sim.nowMs, () => cluster.start());
   const isWell = () => unhealthyReason(cluster) === null;
   await until("the cluster is founded", isWell);
   if (replicas.length > 0) {
