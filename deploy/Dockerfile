@@ -1,4 +1,4 @@
-# docker build -f deploy/Dockerfile -t kontiki:0.6.0 .
+# docker build -f deploy/Dockerfile -t kontiki:0.7.0 .
 # Runs on the machines of --platform: linux/amd64, linux/arm64, or both with `docker buildx build --push`. The build itself needs no emulation.
 FROM node:26.15.1-bookworm-slim AS node
 

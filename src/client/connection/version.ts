@@ -1,2 +1,2 @@
 /** Kontiki's version, which ApiVersions requests also report. */
-export const VERSION = "0.6.0";
+export const VERSION = "0.7.0";

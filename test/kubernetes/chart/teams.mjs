@@ -90,8 +90,8 @@ export async function checkTeams({ check, chart, objectsOf }) {
       const images = (objects) => new Set(objects.flatMap((one) => (podOf(one)?.containers ?? []).map((c) => c.image)));
       return missing({
         "nothing is left when it is off": (await within("--set", "kontiki.enabled=false")).length === 0,
-        "images come from the registry of all": [...images(on)].join() === "mirror.example.com/kontiki:0.6.0",
-        "a repository with a registry keeps it": [...images(named)].join() === "registry:5000/kontiki:0.6.0",
+        "images come from the registry of all": [...images(on)].join() === "mirror.example.com/kontiki:0.7.0",
+        "a repository with a registry keeps it": [...images(named)].join() === "registry:5000/kontiki:0.7.0",
         "each pod has the Secrets of all": on
           .map(podOf)
           .filter((pod) => pod !== null)

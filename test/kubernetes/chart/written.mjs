@@ -16,10 +16,10 @@ const IMAGES = [
   ["{tag: 1234567}", "kontiki:1234567"],
   ["{tag: 20261223}", "kontiki:20261223"],
   ['{tag: "1.0"}', "kontiki:1.0"],
-  ["{repository: https://reg.io/shop/kontiki}", "reg.io/shop/kontiki:0.6.0"],
+  ["{repository: https://reg.io/shop/kontiki}", "reg.io/shop/kontiki:0.7.0"],
   ["{repository: reg.io:5000/kontiki, tag: 2}", "reg.io:5000/kontiki:2"],
-  [`{repository: kontiki:0.6.0, digest: "${DIGEST}"}`, `kontiki:0.6.0@${DIGEST}`],
-  ["{}\nglobal: {imageRegistry: https://mirror.io/}", "mirror.io/kontiki:0.6.0"],
+  [`{repository: kontiki:0.7.0, digest: "${DIGEST}"}`, `kontiki:0.7.0@${DIGEST}`],
+  ["{}\nglobal: {imageRegistry: https://mirror.io/}", "mirror.io/kontiki:0.7.0"],
 ];
 
 /** Settings, and how a node has to find them. */
