@@ -129,6 +129,7 @@ class Running {
       excuse: this.#excuses.grant,
       removals: this.#corruption.removals,
       uncleanlyLed: new Set(),
+      givenUp: this.#operator.givenUp,
       losses: new Map(),
       highestStarts: new Map(),
       violate: (rule, text) => this.#violate(rule, text),

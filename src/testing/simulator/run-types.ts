@@ -43,6 +43,8 @@ export interface Run {
   readonly removals: Removals;
   /** Partitions, as `topic-index`, that had an unclean election which the plan explains. */
   readonly uncleanlyLed: Set<string>;
+  /** The partition states, as `topicId/index/partitionEpoch`, in which the operator has accepted a loss. */
+  readonly givenUp?: ReadonlySet<string>;
   /** The committed records that may be lost, by `topicId/index`. See probes/allowed-losses.ts. */
   readonly losses: Map<string, AllowedLoss[]>;
   /** The highest log start that any leader had, by `topic-index`. */

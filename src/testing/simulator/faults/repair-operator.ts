@@ -9,11 +9,9 @@ import {
   PARTITION_METADATA,
   partitionDirName,
 } from "../../../broker/log/files/file-names.js";
-import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
-import { same } from "../../../controller/coordination/decide/partition-change.js";
-import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
-import { isWithheld, lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
+import { conditionOf, isWithheld, lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../find-active-controller.js";
@@ -26,6 +24,8 @@ const SCRUB_RATE = "kontiki.log.scrub.bytes.per.second";
 const DEFAULT_SCRUB_RATE = 4 * 1024 * 1024;
 
 export class RepairOperator {
+  /** See `Run.givenUp`. */
+  readonly givenUp = new Set<string>();
   readonly #actedMs = new WeakMap<Incarnation, number>();
   #scrubChangedMs = -Infinity;
 
@@ -73,27 +73,49 @@ export class RepairOperator {
     broker.life.after(0, () => broker.own(alter(), "changing the scrub's rate"));
   }
 
-  /**
-   * Stands in for `kontiki topics give-up` when a wiped broker was the last eligible replica. The command also
-   * reassigns replicas and skips offsets, which the invariants forbid. Reporting a log that is shorter than any other
-   * elects the same leader, and the invariants still verify that no acknowledged record is lost.
-   */
+  /** Accepts the loss if a wiped broker was the last eligible replica. */
   #acceptLoss(node: SimNode, current: Incarnation): void {
-    const { sim } = this.cluster;
     const services = current.broker?.services;
-    if (services === undefined || !node.isReady || !this.corruption.isCorrupt(node.id)) return;
+    if (services === undefined) return;
     const { coordination, replicas, nodeId } = services;
     const isMissing = (p: PartitionImage) =>
       replicas.replica(p.topicId, p.index) === undefined
         ? replicas.offlineCount > 0
         : lacksAwaitedDirectory(coordination.image, p, nodeId);
-    const ends = [...partitionsOf(coordination.image)]
-      .filter(([p]) => wasLastEligible(p, nodeId) && isMissing(p))
-      .map(([{ topicId, index }]) => ({ topicId, partition: index, lastEpoch: -1, end: -1 }));
-    if (ends.length === 0) return;
-    this.#actedMs.set(current, sim.nowMs);
-    sim.say(node.machine.name, () => "the operator accepts the loss of its last eligible replicas");
-    current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
+    this.#giveUp(node, current, (p) => hasNoEligible(p) && p.lastKnownElr.includes(nodeId) && isMissing(p));
+  }
+
+  /**
+   * Runs `kontiki topics give-up` through a broker that has lost a disk, and keeps the longest of the other logs. No
+   * offsets are skipped, so the invariants still verify that no acknowledged record is lost.
+   */
+  #giveUp(node: SimNode, current: Incarnation, isLost: (p: PartitionImage, topic: string) => boolean): void {
+    const { sim } = this.cluster;
+    const coordination = current.broker?.services.coordination;
+    if (coordination === undefined || !node.isReady || !this.corruption.isCorrupt(node.id)) return;
+    const { broker } = current.worlds;
+    for (const [p, topic] of partitionsOf(coordination.image)) {
+      if (p.leader !== null || !isLost(p, topic)) continue;
+      const keep = this.#longestOf(p);
+      if (keep === null) continue;
+      const { topicId, index: partition, partitionEpoch } = p;
+      this.#actedMs.set(current, sim.nowMs);
+      this.givenUp.add(`${topicId}/${partition}/${partitionEpoch}`);
+      sim.say(node.machine.name, () => `the operator accepts the loss of ${topic}-${partition}, and keeps ${keep}`);
+      const command = { kind: "give-up", topicId, partition, partitionEpoch, keep, firstNewOffset: 0 } as const;
+      const send = async () => void (await coordination.admin(command, RETRY_INTERVAL_MS));
+      broker.life.after(0, () => broker.own(send(), "giving up a partition"));
+    }
+  }
+
+  /** @returns null while a replica's broker is not running, because the command would be rejected */
+  #longestOf(p: PartitionImage): NodeId | null {
+    if (!p.replicas.every((id) => this.cluster.node(id).isReady)) return null;
+    const logs = p.replicas.flatMap((id) => {
+      const log = this.cluster.node(id).current?.broker?.services.replicas.replica(p.topicId, p.index)?.log;
+      return log === undefined || conditionOf(p, id) === "offline" ? [] : { id, epoch: log.lastEpoch, end: log.end };
+    });
+    return logs.toSorted((a, b) => b.epoch - a.epoch || b.end - a.end)[0]?.id ?? null;
   }
 
   /**
@@ -109,7 +131,7 @@ export class RepairOperator {
     const services = current.broker?.services;
     if (services === undefined || !node.isReady) return;
     const waitsLong = (p: PartitionImage) =>
-      waitsForEnds(p) || (p.leader === null && p.unchecked?.hasDiscarded === true);
+      hasNoEligible(p) || (p.leader === null && p.unchecked?.hasDiscarded === true);
     const awaited = [...partitionsOf(services.coordination.image)].filter(
       ([p]) => waitsLong(p) && isWithheld(p, services.nodeId),
     );
@@ -121,34 +143,34 @@ export class RepairOperator {
       machine.crash();
       for (const [p, topic] of awaited)
         for (const path of logDirs.flatMap((root) => copiesOf(node, root, topic, p)))
-          if (waitsForEnds(p) && !isStray(path))
+          if (hasNoEligible(p) && !isStray(path))
             machine.disk.replaceFile(`${path}/${PARTITION_METADATA}`, encodePartitionMetadata(p.topicId));
           else machine.disk.tree.removeTree(path);
     });
   }
 
   /**
-   * The first step of accepting a loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one
-   * stays eligible, because its disk could return. Once it has reported the loss, `#acceptLoss` applies.
+   * Accepts the loss if the only eligible replica was on a lost disk. Unlike a wiped broker, this one stays eligible,
+   * because its disk could return.
    *
    * This requires file damage on another replica, or a partition without committed records. Otherwise the operator
    * would hide a bug that makes intact replicas ineligible.
    */
-  #giveUpEligibility(node: SimNode, current: Incarnation): void {
-    const services = current.broker?.services;
-    if (services === undefined || !this.corruption.isCorrupt(node.id)) return;
-    const { coordination, nodeId } = services;
-    const isOnlyEligible = (p: PartitionImage) => p.leader === null && same([...p.isr, ...p.elr], [nodeId]);
+  #acceptLostDisk(node: SimNode, current: Incarnation): void {
+    const image = current.broker?.services.coordination.image;
+    if (image === undefined) return;
+    const isOnlyEligible = ({ isr, elr }: PartitionImage) => [...isr, ...elr].join() === String(node.id);
     const { damaged } = this.corruption.replicas;
     const wasOtherDamaged = ({ replicas, topicId, index }: PartitionImage) =>
-      replicas.some((id) => id !== nodeId && damaged.wasEverDamaged(id, topicId, index));
-    const lost = [...partitionsOf(coordination.image)]
-      .filter(([p, topic]) => isOnlyEligible(p) && logsOf(node, topic, p).length === 0)
-      .filter(([p, topic]) => wasOtherDamaged(p) || this.#hasNothingCommitted(coordination.image, topic, p))
-      .map(([{ topicId, index }]) => ({ topicId, partition: index }));
-    if (lost.length === 0) return;
-    this.cluster.sim.say(node.machine.name, () => "the operator gives up the only eligible replicas of the lost disk");
-    current.worlds.broker.life.after(0, () => coordination.reportLost(lost));
+      replicas.some((id) => id !== node.id && damaged.wasEverDamaged(id, topicId, index));
+    this.#giveUp(
+      node,
+      current,
+      (p, topic) =>
+        isOnlyEligible(p) &&
+        logsOf(node, topic, p).length === 0 &&
+        (wasOtherDamaged(p) || this.#hasNothingCommitted(image, topic, p)),
+    );
   }
 
   /**
@@ -165,7 +187,8 @@ export class RepairOperator {
       logsOf(this.cluster.node(id), topic, p)
         .flatMap((directory) => storedSegments(directory, "written", null))
         .every(({ base, content }) => base === 0 && content.size === 0);
-    return formerlyEligible(p).some(wasAlwaysEmpty) || p.replicas.every(wasAlwaysEmpty);
+    const former = p.unchecked?.replicas.filter((id) => !p.isr.includes(id) && !p.elr.includes(id)) ?? [];
+    return former.some(wasAlwaysEmpty) || p.replicas.every(wasAlwaysEmpty);
   }
 
   #act(node: SimNode, current: Incarnation, path: string): void {
@@ -182,11 +205,15 @@ export class RepairOperator {
       const outcome = await current.broker?.services.replicas.replaceDirectory(path);
       if (outcome?.ok !== false) return;
       sim.say(machine.name, () => `the operator is refused: ${outcome.message}`);
-      this.#giveUpEligibility(node, current);
+      this.#acceptLostDisk(node, current);
       this.#acceptLoss(node, current);
     };
     broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
   }
+}
+
+function hasNoEligible({ leader, isr, elr }: PartitionImage): boolean {
+  return leader === null && isr.length + elr.length === 0;
 }
 
 function logsOf({ logDirs, machine }: SimNode, topic: string, { index }: PartitionImage) {

@@ -2,6 +2,7 @@
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { minIsrOf } from "../cluster-health-checks.js";
 import { explainsLack } from "../probes/damaged-replicas.js";
+import { isGivenUp } from "../probes/given-up.js";
 import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
@@ -168,7 +169,9 @@ export const minIsr: Invariant = {
   source: "KIP-966",
   says: "While the ISR is smaller than `min.insync.replicas`, replicas that leave it remain eligible to lead, and the high watermark does not advance.",
   watch(run, { metadata, controllers, brokers, injected }, violate) {
-    metadata.onRow.on(({ topic, before, change, members, position, image }) => {
+    metadata.onRow.on((row) => {
+      const { topic, before, change, members, position, image } = row;
+      if (isGivenUp(run, row)) return;
       if (change.unclean && run.uncleanlyLed.has(`${topic}-${before.index}`)) return;
       const had = [...before.isr, ...before.elr];
       const has = [...change.isr, ...change.elr];

@@ -4,6 +4,7 @@ import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { partitionsOf } from "../find-active-controller.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
+import { isGivenUp } from "../probes/given-up.js";
 import type { Invariant } from "./invariant.js";
 
 export const partitionEpochs: Invariant = {
@@ -89,7 +90,8 @@ export const leaderInIsrOrElr: Invariant = {
       for (const { topicId, partition, lastEpoch, end } of beat.ends)
         ends.set(`${topicId}/${partition}/${beat.from}`, { lastEpoch, end });
     });
-    metadata.onRow.on(({ topic, before, change, members, position, image }) => {
+    metadata.onRow.on((row) => {
+      const { topic, before, change, members, position, image } = row;
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
       const { leader } = change;
       if (leader === null) return;
@@ -107,6 +109,7 @@ export const leaderInIsrOrElr: Invariant = {
         members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
       if (!change.unclean || isUncleanEnabled(run.plan, image, topic) || controllers.uncleanAsked) return;
+      if (isGivenUp(run, row)) return;
       if (before.isr.length + before.elr.length > 0)
         return report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
       const endOf = (id: number) => ends.get(`${before.topicId}/${before.index}/${id}`) ?? { lastEpoch: -1, end: -1 };
@@ -130,9 +133,11 @@ export const replicasLeaveLast: Invariant = {
   name: "replicas-leave-last",
   source: "KIP-455",
   says: "A reassignment removes old replicas only after all new replicas are in sync.",
-  watch(_, { metadata }, violate) {
-    metadata.onRow.on(({ topic, before, change, members: { replicas }, position }) => {
-      if (replicas === before.replicas) return;
+  watch(run, { metadata }, violate) {
+    metadata.onRow.on((row) => {
+      const { topic, before, change, position } = row;
+      const { replicas } = row.members;
+      if (replicas === before.replicas || isGivenUp(run, row)) return;
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
       const old = before.replicas.filter((id) => !before.adding.includes(id));
       const left = old.filter((id) => !replicas.includes(id));
