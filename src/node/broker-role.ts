@@ -44,7 +44,7 @@ import { ReplicaManager } from "../broker/replication/replica-manager.js";
 import type { ReplicasInspection } from "../broker/replication/request-types.js";
 import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
 import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
-import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
+import { JOURNAL_LEVEL } from "../controller/metadata/records.js";
 import { listOf } from "../controller/metadata/parse-setting-value.js";
 import { initCodecs } from "../protocol/records/compression-codecs.js";
 import { ProducedSchemaCheck } from "../broker/schemas/produced-schema-check.js";
@@ -131,7 +131,6 @@ export async function startBroker(
       settings.layers("kontiki.log.journal.bytes")[0]?.source === "default"
         ? grownMaxBytes(world.memoryBudget.limits.processBytes, config.dataDirectories.length)
         : 0,
-    journalHasHalves: () => coordination.image.featureLevel >= JOURNAL_HALVES_LEVEL,
     wasTakenOver: config.wasTakenOver === true,
     cordoned: () => listOf(settings.text(CORDONED) ?? ""),
   });

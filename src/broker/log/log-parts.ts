@@ -31,7 +31,7 @@ export function createLogParts(
   const services = { ...shared };
   const state = new LogState(log.key, services, settings, recovered);
   const files = new DerivedFiles(services, directory, recovered.snapshots);
-  const writer = new LogWriter(services, state, files, log, recovered.lostMarker);
+  const writer = new LogWriter(services, state, files, log);
   const taskQueue: LogTaskQueue = new LogTaskQueue(state, () => closer.giveUp());
   const appender = new LogAppender(services, state, files, writer, log);
   const logStart = new LogStart(services, state, files, writer, taskQueue, recovered.startMarker);

@@ -22,13 +22,14 @@
  * wait (log-task-queue.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/branded-id-types.js";
+import { unlinkDurably } from "../../platform/world/atomic-file.js";
 import { LogCompaction } from "./compact/log-compaction.js";
 import type { SegmentFacts } from "./delete/retention.js";
 import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
 import type { DiskSpaceState } from "./directory/free-space-levels.js";
-import { partitionDirName } from "./files/file-names.js";
+import { LOST, partitionDirName } from "./files/file-names.js";
 import { inspectLog } from "./inspect-log.js";
 import type { LogState } from "./log-state.js";
 import type { Pacer } from "./pace/background-io-pacer.js";
@@ -74,6 +75,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly #state: LogState;
   readonly #truncation: Truncation;
   readonly #planner: ReadPlanner;
+  #hasLostMarker: boolean;
 
   constructor(shared: DirectoryServices, options: PartitionLogOptions, recovered: RecoveredLog) {
     this.topic = options.topic;
@@ -81,6 +83,7 @@ export class PartitionLog implements CheckpointedLog {
     this.topicId = options.topicId;
     this.key = partitionDirName(options.topic, options.partition);
     this.recovery = recovered.report;
+    this.#hasLostMarker = recovered.report.lostBelowDurable;
     this.parts = createLogParts(shared, this, options, recovered);
     const { services, state, files, writer, logStart, taskQueue, checks } = this.parts;
     this.#state = state;
@@ -378,6 +381,20 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   // ---- checkpoints and closing
+
+  /**
+   * Called when the replica leads or follows. The metadata has its loss by then, so the next startup must not report it
+   * again. Corrupt ranges that remain are found and reported regardless.
+   */
+  forgetLoss(): void {
+    if (!this.#hasLostMarker) return;
+    this.#hasLostMarker = false;
+    const { services, files, taskQueue } = this.parts;
+    const removal = taskQueue.whileOpen(async () => {
+      if (!this.isClosed) await unlinkDurably(services.disk, files.path(LOST));
+    });
+    services.world.own(removal, "removing the record of a loss");
+  }
 
   saveForCheckpoint(): Promise<void> {
     return this.parts.taskQueue.unlessWaiting(() => this.parts.saver.saveForCheckpoint());

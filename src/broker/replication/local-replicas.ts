@@ -95,7 +95,10 @@ export class LocalReplicas {
       },
       expiryOf(world).checks,
     );
-    signal.onAny(() => this.#checkpointLater.ask());
+    signal.onAny((replica) => {
+      this.#checkpointLater.ask();
+      if (!this.#closed) this.nonDurable.onProgress(replica);
+    });
   }
 
   /** A live view: replicas may be added and removed during an iteration. */
@@ -358,7 +361,7 @@ export class LocalReplicas {
     if (rules.durable || this.nonDurable.has(replica.key)) return replica.configure(rules);
     replica.configure({ ...rules, durable: true });
     const listed = this.nonDurable.add(replica.key).then(() => {
-      if (!this.#closed && this.#held.get(replica.key) === replica) replica.configure(this.#rules(replica.topic));
+      if (!this.#closed && this.#held.get(replica.key) === replica) this.configure(replica);
     });
     this.world.own(listed, "listing non-durable replicas");
   }

@@ -1,13 +1,15 @@
 /**
  * A persistent list of the replicas that acknowledge records before syncing them (kontiki.acks.durable=false). After a
  * power failure, such a replica may have silently lost acknowledged records, and topic settings are unknown at startup
- * until the broker registers. A replica is therefore listed on disk before it acknowledges unsynced records, and is
- * never removed: an extra entry costs a refetch after a power failure, whereas a missing entry would lose records.
+ * until the broker registers. A replica is therefore listed on disk before it acknowledges unsynced records, and
+ * stays listed until they are synced. After a power failure, a missing entry would lose records, and an extra entry
+ * would report a loss that delays the election.
  * Every log directory stores the whole list, because logs can move between directories.
  */
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { LogDirectories } from "./log-directories.js";
+import type { Replica } from "./replica.js";
 
 /** Released versions use this file name, so it must not change. */
 export const NON_DURABLE_LIST = "kontiki-lax-replicas";
@@ -16,6 +18,8 @@ const RETRY_MS = 1_000;
 export class NonDurableReplicas {
   readonly #listed = new Set<string>(); // the keys that have been persisted
   readonly #wanted = new Set<string>();
+  /** For each listed replica that has become durable again, its log end offset at that time. */
+  readonly #unsyncedEnds = new Map<string, number>();
   #writing: Promise<void> | null = null;
 
   constructor(readonly directories: Pick<LogDirectories, "each" | "slots" | "world">) {}
@@ -41,13 +45,27 @@ export class NonDurableReplicas {
    * time, and it includes all pending additions.
    */
   async add(key: string): Promise<void> {
-    this.#wanted.add(key);
-    while (!this.#listed.has(key)) await (this.#writing ??= this.#write());
+    if (!this.#listed.has(key)) this.#wanted.add(key);
+    while (this.#wanted.has(key)) await (this.#writing ??= this.#write());
+  }
+
+  /** Removes a replica that is durable again, once the records that it acknowledged earlier are synced. */
+  onProgress({ key, rules, log }: Pick<Replica, "key" | "rules" | "log">): void {
+    if (!this.#listed.has(key)) return;
+    if (!rules.durable) return void this.#unsyncedEnds.delete(key);
+    const end = Math.min(this.#unsyncedEnds.get(key) ?? Infinity, log.end);
+    if (log.durableEnd < end) return void this.#unsyncedEnds.set(key, end);
+    this.#unsyncedEnds.delete(key);
+    this.#listed.delete(key);
+    this.directories.world.own(this.#rewrite(), "listing non-durable replicas");
   }
 
   /** Rewrites the list in all directories, so that newly added directories have it. */
   async spread(): Promise<void> {
-    if (this.#listed.size === 0) return;
+    if (this.#listed.size > 0) await this.#rewrite();
+  }
+
+  async #rewrite(): Promise<void> {
     await this.#writing;
     await (this.#writing ??= this.#write());
   }
@@ -61,10 +79,7 @@ export class NonDurableReplicas {
         isWritten = false;
     });
     if (!isWritten) await this.directories.world.clock.sleep(RETRY_MS);
-    for (const key of isWritten ? all : []) {
-      this.#listed.add(key);
-      this.#wanted.delete(key);
-    }
+    for (const key of isWritten ? all : []) if (this.#wanted.delete(key)) this.#listed.add(key);
     this.#writing = null;
   }
 }

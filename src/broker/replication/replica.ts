@@ -313,6 +313,7 @@ export class Replica {
     const tiered = this.tier === null ? 0 : Math.min(pendingFrom(this.tier.row), this.log.durableEnd);
     const mark = Math.max(this.highWatermark, tiered);
     this.log.beginEpoch(image.leaderEpoch);
+    this.log.forgetLoss();
     const { since, sinceMs } = this.role.name === "leader" ? this.role : { since: image.leaderEpoch, sinceMs: nowMs };
     const acknowledgedEnd = this.role.name === "leader" ? this.role.view.acknowledgedEnd : 0;
     this.role = {
@@ -335,6 +336,7 @@ export class Replica {
     this.#mark = this.highWatermark;
     this.#leaderHighWatermark = -1;
     this.role = { name: "follower", leader, epoch };
+    this.log.forgetLoss();
     // The fetch offset is the synced end, so the whole log must be synced before fetching.
     if (this.log.durableEnd < this.log.end) this.log.requestSync();
     this.notifyMoved();

@@ -42,9 +42,6 @@ export const SHARE_GROUPS_LEVEL = 4;
 /** From this level on, a log directory may have a journal: an earlier build would start without the records in it. */
 export const JOURNAL_LEVEL = 4;
 
-/** From this level on, a journal has two files. */
-export const JOURNAL_HALVES_LEVEL = 5;
-
 /**
  * Leaders whose build supports this level accept tail replication frames
  * (protocol/wire/internal/tail-replication-frames.ts). The frames are never stored, so the cluster's level may be

@@ -192,8 +192,8 @@ describe("a corrupt log is not truncated", () => {
       expect(readAll(log).equals(Buffer.concat(all.map((one) => one.bytes)))).toBe(true);
       life.kill();
       const next = await reopened(disk);
-      append(next.log, {}, 9);
-      await synced(next.log);
+      next.log.forgetLoss();
+      await next.log.saveForCheckpoint(); // queued after it
       next.life.kill();
       expect((await reopened(disk)).log.recovery).toMatchObject({ damagedAt: null, lostBelowDurable: false });
     },

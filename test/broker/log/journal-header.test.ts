@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 import * as format from "../../../src/broker/log/journal/journal-format.js";
 
-const [OLD, NEW] = [format.generationId(33, Buffer.alloc(16, 1)), format.generationId(35, Buffer.alloc(16, 2))];
+const [OLD, NEW] = [
+  format.generationId(33, "01010101", Buffer.alloc(16, 1)),
+  format.generationId(35, "01010101", Buffer.alloc(16, 2)),
+];
 
 /** One frame under the old header, of which the new one has overwritten the first bytes. */
 function overwritten(bytes: number): Buffer {

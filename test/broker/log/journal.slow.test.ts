@@ -252,23 +252,6 @@ describe("the two journal halves", () => {
     expect(after.lines[0]).toMatchObject({ message: expect.stringMatching(/^journal is corrupt/) });
     expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
   });
-
-  test("are not used while a rollback is possible: one file in the old format, and no deferred writes", async () => {
-    const { machine, open, journalFile } = stage();
-    let hasHalves = false;
-    const { logs, journal } = await open(2, { journalHasHalves: () => hasHalves });
-    const shape = () => ({
-      version: journalFile().readUInt32BE(HEAD_BYTES - 4),
-      files: [SECOND, ROOM].filter((path) => machine.disk.cached(path) !== null),
-      holds: logs.some((log) => unwrittenBytes(machine, log) > 0),
-    });
-    await warmUp(logs);
-    expect([journal.frames > 0, shape()]).toEqual([true, { version: 1, files: [], holds: false }]);
-    hasHalves = true;
-    for (let i = 0; i < 8; i++) await round(logs, 5_000);
-    await warmUp(logs);
-    expect(shape()).toEqual({ version: 2, files: [SECOND, ROOM], holds: true });
-  });
 });
 
 describe("a checkpoint", () => {
@@ -537,7 +520,7 @@ describe("the journal file", () => {
     const { machine, open } = stage();
     const { logs } = await open(21);
     const [late, ...others] = logs as [PartitionLog, ...PartitionLog[]];
-    await round(others);
+    await round([...others, late]); // lists it, without making it a member
     await sim.sleep(100);
     await round(others);
     const volume = machine.disk.volume("/data");
@@ -743,7 +726,7 @@ interface Expected {
   durable: number;
   /**
    * Startup may report a loss although nothing was lost. Neither cause involves the journal: a deletion that has not
-   * reached the checkpoints looks like a vanished directory, and a reported loss persists until the next sync.
+   * reached the checkpoints looks like a vanished directory, and a reported loss persists until `forgetLoss`.
    */
   mayReportLoss: boolean;
 }
@@ -756,7 +739,6 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
     const { machine, boot, open } = stage(seed, settings);
     const options = {
       journalBytes: () => [4096, 16_384, JOURNAL_BYTES, 2 * JOURNAL_BYTES][(seed >> 1) % 4] ?? 0,
-      journalHasHalves: () => seed % 5 > 0,
       journalGrownMaxBytes: () => (seed < 150 ? 0 : JOURNAL_BYTES),
     };
     const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0, mayReportLoss: false }));
@@ -791,11 +773,13 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
         const watch = () =>
           log.onProgress(() => {
             if (isCutting) return;
-            if (log.durableEnd > known.durable) known.mayReportLoss = false;
             known.durable = log.durableEnd;
           });
         let isCutting = false;
         watch();
+        log.forgetLoss();
+        await log.saveForCheckpoint(); // queued after it
+        known.mayReportLoss = false;
         for (let step = 0; !world.halted; step++) {
           const what = draw(120);
           if (what < 2) {

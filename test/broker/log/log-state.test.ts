@@ -129,7 +129,7 @@ describe("assertions", () => {
 
   test("a journal frame requires a durable header and an entry", async () => {
     const { state } = await threeSegments();
-    const file = new JournalFile(state.services, "journal", 4096, 2);
+    const file = new JournalFile(state.services, "journal", 4096, "01020304");
     for (const generation of [0, 1]) {
       const begun = file.beginGeneration(generation);
       expect(() => file.writeFrame()).toThrow("durable header");

@@ -91,8 +91,8 @@ describe("a torn tail and corruption", () => {
     await third.truncateTo(third.intact.end); // as a follower does if its leader has the batch
     expect(disk.file(LOG).equals(changed.subarray(0, size))).toBe(true);
     expect(disk.file("data/t-0/00000000000000000002.damaged").equals(changed.subarray(size))).toBe(true);
-    append(third);
-    await synced(third);
+    third.forgetLoss();
+    await third.saveForCheckpoint(); // queued after it
     last.kill();
     expect((await reopened(disk)).log.recovery).toMatchObject({ damagedAt: null, lostBelowDurable: false });
   });
@@ -515,7 +515,7 @@ function checkRecovered(log: PartitionLog, model: Model, durable: number): void 
   expect(log.durableEnd).toBe(log.end);
   expect(log.recovery.damagedAt ?? durable).toBeGreaterThanOrEqual(durable);
   if (log.recovery.damagedAt === null && !model.mayBeLost) expect(log.recovery.lostBelowDurable).toBe(false);
-  model.mayBeLost ||= log.recovery.damagedAt !== null; // the loss is reported until the next sync
+  model.mayBeLost ||= log.recovery.damagedAt !== null; // the loss is reported until `forgetLoss`
   expect(Number(log.start)).toBe(model.start);
   expect(headersOf(readAll(log))).toEqual(headersOf(model.bytesBetween(model.start, Number(log.end))));
   expect(readAll(log).equals(model.bytesBetween(model.start, Number(log.end)))).toBe(true);

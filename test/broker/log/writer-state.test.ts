@@ -10,8 +10,7 @@ const finished: WriterEvent = { kind: "sync-finished" };
 const flush: WriterEvent = { kind: "flush-started" };
 const rolled: WriterEvent = { kind: "rolled" };
 const pause: WriterEvent[] = [{ kind: "pause-requested" }, { kind: "paused" }];
-const after = (events: WriterEvent[], hasLostMarker = false) =>
-  events.reduce(transition, initialState(0, 0, hasLostMarker));
+const after = (events: WriterEvent[]) => events.reduce(transition, initialState(0, 0));
 
 const AWAITED: LogFacts = {
   next: "nothing",
@@ -87,9 +86,4 @@ test.each<[string, ReturnType<typeof nextSync>, WriterEvent[], Partial<LogFacts>
   ["after a pause that overtook the scheduler", "journal", [{ kind: "queued" }, ...pause, { kind: "resumed" }], {}],
 ])("the next sync %s is: %s", (_, expected, events, facts) => {
   expect(nextSync(after(events), { ...AWAITED, ...facts })).toBe(expected);
-});
-
-test("after data loss, a log syncs its segment instead of the journal until one such sync completes", () => {
-  expect(nextSync(after([flush, { kind: "flush-finished" }], true), AWAITED)).toBe("segment");
-  expect(nextSync(after([segment, finished], true), AWAITED)).toBe("journal");
 });

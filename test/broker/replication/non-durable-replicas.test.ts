@@ -2,6 +2,7 @@ import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { openLogDirectories } from "../../../src/broker/replication/log-directories.js";
 import { NonDurableReplicas } from "../../../src/broker/replication/non-durable-replicas.js";
+import type { Replica } from "../../../src/broker/replication/replica.js";
 import { hostWorldFactory, type HostWorldFactory } from "../../platform/host/world-factory.js";
 
 let worlds: HostWorldFactory;
@@ -35,4 +36,22 @@ test("an added log directory gets the list, so the first directory can be remove
   await run(["a"], (list) => list.add("t/0"));
   await run(["a", "b"], () => undefined);
   expect(await run(["b"], (list) => list.has("t/0"))).toBe(true);
+});
+
+test("a replica that is durable again stays listed until its earlier records are synced", async () => {
+  worlds = await hostWorldFactory();
+  const replica = (durable: boolean, durableEnd: number, end: number) =>
+    ({ key: "t/0", rules: { durable }, log: { durableEnd, end } }) as Replica;
+  await run(["a"], async (list) => {
+    await Promise.all([list.add("t/0"), list.add("t/1")]);
+    const isListed = [replica(false, 5, 5), replica(true, 5, 7), replica(true, 6, 8), replica(true, 7, 9)].map(
+      (one) => {
+        list.onProgress(one);
+        return list.has("t/0");
+      },
+    );
+    expect(isListed).toEqual([true, true, true, false]);
+    await list.spread();
+  });
+  expect(await run(["a"], (list) => [list.has("t/0"), list.has("t/1")])).toEqual([false, true]);
 });

@@ -67,12 +67,15 @@ export class LogWriter implements SyncTarget, JournalMember {
     readonly state: LogState,
     readonly files: DerivedFiles,
     readonly log: CheckpointedLog,
-    hasLostMarker: boolean,
   ) {
     this.#tickSoon = services.world.pass.step("write", () => this.#tick());
     this.#writeBehind = new WriteBehind(services, this);
     this.#writing = state.active;
-    this.#machine = initialState(state.durableEnd, state.active.written, hasLostMarker);
+    this.#machine = initialState(state.durableEnd, state.active.written);
+  }
+
+  get key(): string {
+    return this.state.key;
   }
 
   get queuedBytes(): number {

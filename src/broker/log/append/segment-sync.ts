@@ -2,7 +2,6 @@
 import { never } from "../../../platform/world/halt-guard.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
-import { LOST } from "../files/file-names.js";
 import type { Segment } from "../segment.js";
 import type { WriteBehind } from "./write-behind.js";
 
@@ -16,7 +15,7 @@ interface Parts {
 export async function syncSegmentFiles(
   { services, files, writing: { file } }: Parts,
   behind: WriteBehind,
-  { isNewSegment = false, hasLostMarker = false } = {},
+  { isNewSegment = false } = {},
 ): Promise<void> {
   const { disk } = services;
   try {
@@ -24,11 +23,7 @@ export async function syncSegmentFiles(
     if (!files.compacted.isDurable) await files.compacted.sync();
     const data = behind.sync(file);
     // A new segment's name and data may become durable in either order.
-    await (isNewSegment && !hasLostMarker ? Promise.all([data, disk.syncDirectory(files.directory)]) : data);
-    if (hasLostMarker) {
-      await disk.unlink(files.path(LOST)); // the controller learned of the loss when this replica registered
-      await disk.syncDirectory(files.directory);
-    }
+    await (isNewSegment ? Promise.all([data, disk.syncDirectory(files.directory)]) : data);
   } catch (error) {
     services.syncFailed(file.path, error);
     await never();

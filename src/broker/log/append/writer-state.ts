@@ -56,8 +56,6 @@ export interface WriterState {
   readonly isPausing: boolean;
   /** The current segment's directory entry needs a sync. */
   readonly isNewSegment: boolean;
-  /** The directory has the marker file of a replica that lost data. The next segment sync removes it. */
-  readonly hasLostMarker: boolean;
 }
 
 export type WriterEvent =
@@ -67,7 +65,7 @@ export type WriterEvent =
   | { readonly kind: "rolled" | "queued" | "dequeued" | "sync-finished" | "flush-started" | "flush-finished" }
   | { readonly kind: "pause-requested" | "paused" | "resumed" };
 
-export function initialState(syncEnd: number, syncPosition: number, hasLostMarker: boolean): WriterState {
+export function initialState(syncEnd: number, syncPosition: number): WriterState {
   return {
     phase: "idle",
     syncEnd,
@@ -77,7 +75,6 @@ export function initialState(syncEnd: number, syncPosition: number, hasLostMarke
     isFlushing: false,
     isPausing: false,
     isNewSegment: false,
-    hasLostMarker,
   };
 }
 
@@ -99,13 +96,13 @@ export function transition(state: WriterState, event: WriterEvent): WriterState 
     case "dequeued":
       return phase === "queued" ? { ...state, phase: "idle" } : state;
     case "journal-sync-started":
-      assert(!needsDirectorySync(state), "the journal cannot make a directory entry durable");
+      assert(!state.isNewSegment, "the journal cannot make a directory entry durable");
       return startSync(state, "journal-sync", event);
     case "segment-sync-started":
       return { ...startSync(startFileSync(state), "segment-sync", event), isNewSegment: false };
     case "sync-finished":
       assert(isSyncing(state), "a sync finishes after it has started");
-      return { ...state, phase: "idle", hasLostMarker: false };
+      return { ...state, phase: "idle" };
     case "flush-started":
       return { ...startFileSync(state), isFlushing: true };
     case "flush-finished":
@@ -138,7 +135,6 @@ function startFileSync(state: WriterState): WriterState {
 export const mayStartSync = ({ phase }: WriterState): boolean => phase === "idle" || phase === "queued";
 export const isSyncing = ({ phase }: WriterState): boolean => phase === "journal-sync" || phase === "segment-sync";
 export const isFileBusy = (state: WriterState): boolean => state.phase === "segment-sync" || state.isFlushing;
-const needsDirectorySync = (state: WriterState): boolean => state.isNewSegment || state.hasLostMarker;
 /** A flush starts early, so that it normally finishes before the log has to stop for a segment sync. */
 export const isFlushDue = (state: WriterState): boolean => state.unsyncedBytes >= UNSYNCED_MAX_BYTES / 2;
 
@@ -175,7 +171,7 @@ export function needsSync(state: WriterState, log: LogFacts): boolean {
 
 /** The journal can replace a segment sync only if appended bytes are all that has to become durable. */
 export function mayJournal(state: WriterState, log: LogFacts): boolean {
-  if (needsDirectorySync(state) || log.isMarkUnsynced) return false;
+  if (state.isNewSegment || log.isMarkUnsynced) return false;
   if (log.next === "roll" || log.isSettling || state.isPausing) return false;
   return state.unsyncedBytes < UNSYNCED_MAX_BYTES;
 }

@@ -39,7 +39,6 @@ export interface LogDirectoryOptions {
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
   readonly journalBytes?: () => number; // kontiki.log.journal.bytes; default: 0
   readonly journalGrownMaxBytes?: () => number; // default: the journal does not grow
-  readonly journalHasHalves?: () => boolean; // default: true
   readonly wasTakenOver?: boolean;
 }
 

@@ -2,7 +2,7 @@
  * One directory in `log.dirs`. It opens and owns the partition logs, their shared pools, the sync scheduler and the
  * checkpoints. It contains:
  *
- *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room, -logs
  *   recovery-point-, log-start- and replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../../platform/base/assert.js";
@@ -124,7 +124,7 @@ export class LogDirectory {
       witness: `${this.path}/${META_PROPERTIES}`,
     });
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
-    const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
+    const { journalBytes = () => 0, caches = nodeCaches(world) } = options;
     const base = { world, disk, files, syncs, pacer, diskSpace: state.space, syncFailed: this.#syncFailed.bind(this) };
     const grownMaxBytes = options.journalGrownMaxBytes ?? (() => 0);
     this.services = {
@@ -143,7 +143,7 @@ export class LogDirectory {
       cacheTraffic: caches.cacheTraffic,
       checkpoints: this.#checkpoints,
       wasTakenOver: options.wasTakenOver === true,
-      journal: new Journal(base, { bytes: journalBytes, grownMaxBytes, hasHalves: journalHasHalves }),
+      journal: new Journal(base, { bytes: journalBytes, grownMaxBytes }),
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       mayWait: () => this.#mayWait,

@@ -20,11 +20,11 @@ export const SUSPECT = "suspect";
  * it.
  */
 export const UNSYNCED = "unsynced";
-/** Kontiki-specific marker: recovery may have lost acknowledged records, and nothing has been appended since. */
+/** Kontiki-specific marker: recovery may have lost acknowledged records, and the controller may not know yet. */
 export const LOST = "lost";
 /**
  * Kontiki-specific marker in a log directory: recovery discarded a batch or a journal frame, and the controller does
- * not know yet (directory/unreported-crash.ts).
+ * not know yet (directory/unreported-crash.ts). It lists the logs. If it is empty or corrupt, it stands for all.
  */
 export const DISCARDED = "discarded";
 
@@ -34,6 +34,8 @@ export const JOURNAL = "kontiki-journal";
 export const JOURNAL_HALVES = [JOURNAL, "kontiki-journal-2"] as const;
 /** Kontiki-specific: reserves disk space for journaled bytes that have not been written to their segments. */
 export const JOURNAL_SPACE = "kontiki-journal-room";
+/** Kontiki-specific: the logs that the journal may contain (journal/journaled-logs.ts). */
+export const JOURNAL_LOGS = "kontiki-journal-logs";
 
 /** Kontiki-specific: stores the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";

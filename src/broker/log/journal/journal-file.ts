@@ -16,7 +16,7 @@ import {
   generationId,
   sealFrame,
 } from "./journal-format.js";
-import type { JournalVersion, SegmentRange } from "./journal-format.js";
+import type { SegmentRange } from "./journal-format.js";
 
 const FRAME_MAX_BYTES = 1024 * 1024;
 /** The file is extended in advance with zeros, by at most this many bytes at a time. */
@@ -56,7 +56,7 @@ export class JournalFile {
     readonly services: JournalServices,
     name: string,
     public maxBytes: number,
-    readonly version: JournalVersion,
+    readonly journalId: string,
   ) {
     this.path = `${services.diskSpace.path}/${name}`;
     this.#file = services.disk.open(this.path, { create: true });
@@ -74,10 +74,10 @@ export class JournalFile {
   /** Writes and syncs a new header, which invalidates all frames in the file. @throws DiskFault "full" */
   async beginGeneration(number: number): Promise<void> {
     const isNew = this.#size === 0;
-    this.#generationId = generationId(number, this.services.world.random.bytes(GENERATION_ID_BYTES));
+    this.#generationId = generationId(number, this.journalId, this.services.world.random.bytes(GENERATION_ID_BYTES));
     this.#position = 0;
     this.#isHeaderDurable = false;
-    this.#write(encodeHeader(this.#generationId, this.version));
+    this.#write(encodeHeader(this.#generationId));
     await this.#file.sync();
     if (isNew) await this.services.disk.syncDirectory(this.services.diskSpace.path);
     this.#isHeaderDurable = true;

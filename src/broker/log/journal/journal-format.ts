@@ -7,8 +7,8 @@
  *   frame   generation id (16) · CRC-32C (4) of the other fields · length of the entries (4) · entry entry …
  *   entry   name length (2) · partition directory name · segment base offset (8) · position (4) · length (4) · bytes
  *
- * A single-file journal has version 1. A journal of two files ("halves") has version 2, so that older builds, which
- * would replay only the first file, reject it. In version 2, the generation id starts with the generation number (6).
+ * The generation id consists of the generation number (6), the journal id (4), and random bytes (6). A journal has two
+ * files ("halves") and version 2. Version 1, with a single file, is only read.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { crc32c, wrongBytes } from "../../../platform/base/crc32c.js";
@@ -19,10 +19,11 @@ export const GENERATION_ID_BYTES = 16;
 /** The size of the file header, and also of a frame without its entries. */
 export const HEAD_BYTES = 24;
 const NUMBER_BYTES = 6;
+export const JOURNAL_ID_BYTES = 4;
 const CRC_AT = 16;
 const LENGTH_AT = 20;
 const VERSIONS = [1, 2] as const;
-export type JournalVersion = (typeof VERSIONS)[number];
+type JournalVersion = (typeof VERSIONS)[number];
 
 /** A byte range of a segment, which is identified by its partition directory and base offset. */
 export interface SegmentRange {
@@ -56,12 +57,15 @@ export interface FoundJournal {
   readonly isTorn: boolean;
   /** Orders the two halves: the newer generation has the greater number. -1 if the file has no readable header. */
   readonly generationNumber: number;
+  /** Null if the file has no readable header. */
+  readonly journalId: string | null;
 }
 
-/** Builds a generation id from the generation number and GENERATION_ID_BYTES random bytes. */
-export function generationId(number: number, random: Uint8Array): Buffer {
+/** Builds a generation id from the generation number, the journal id and GENERATION_ID_BYTES random bytes. */
+export function generationId(number: number, journalId: string, random: Uint8Array): Buffer {
   const id = Buffer.from(random);
   id.writeUIntBE(number, 0, NUMBER_BYTES);
+  id.write(journalId, NUMBER_BYTES, JOURNAL_ID_BYTES, "hex");
   return id;
 }
 
@@ -75,7 +79,7 @@ export function isAnyCorrupt(halves: readonly FoundJournal[]): boolean {
   return halves.some((half) => half.isCorrupt || (half.isTorn && isFollowed(half)));
 }
 
-export function encodeHeader(generation: Uint8Array, version: JournalVersion): Buffer {
+export function encodeHeader(generation: Uint8Array, version: JournalVersion = 2): Buffer {
   const header = Buffer.alloc(HEAD_BYTES);
   seal(header, generation, version);
   return header;
@@ -118,7 +122,7 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     corrected.push(at + right.findIndex((byte, i) => byte !== file[at + i]));
     return right;
   };
-  const empty = { redos, corrected, end: from, isTorn: false, generationNumber: -1 };
+  const empty = { redos, corrected, end: from, isTorn: false, generationNumber: -1, journalId: null };
   // A crash interrupted the creation of the file.
   if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isCorrupt: false };
   const head = file.subarray(0, HEAD_BYTES);
@@ -139,7 +143,19 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     }
     at = frame === null ? file.indexOf(generation, at + 1) : end;
   }
-  return { redos, corrected, end, isCorrupt, isTorn, generationNumber: generation.readUIntBE(0, NUMBER_BYTES) };
+  // The file may also end within a frame's header. Zeros or stale bytes could imitate the generation number alone.
+  const last = file.subarray(end, end + GENERATION_ID_BYTES);
+  isTorn ||= last.length >= NUMBER_BYTES + JOURNAL_ID_BYTES && last.equals(generation.subarray(0, last.length));
+  const journalId = generation.toString("hex", NUMBER_BYTES, NUMBER_BYTES + JOURNAL_ID_BYTES);
+  return {
+    redos,
+    corrected,
+    end,
+    isCorrupt,
+    isTorn,
+    generationNumber: generation.readUIntBE(0, NUMBER_BYTES),
+    journalId,
+  };
 }
 
 /**

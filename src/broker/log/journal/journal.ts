@@ -26,7 +26,7 @@ import type { Pacer } from "../pace/background-io-pacer.js";
 import { JournalCheckpoint } from "./journal-checkpoint.js";
 import { SpaceReservation } from "./space-reservation.js";
 import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";
-import type { JournalVersion } from "./journal-format.js";
+import { JournaledLogs } from "./journaled-logs.js";
 import { growthBytes } from "./sizing.js";
 
 /** A larger range is cheaper to sync in its segment than to write twice. */
@@ -52,6 +52,8 @@ const FLUSHES_MAX = { overwrite: 2, remove: 8 } as const;
 const SEALED_MS = 1_000;
 
 export interface JournalMember {
+  /** The name of the log's partition directory. */
+  readonly key: string;
   /** Returns the range that the next sync must cover, or null if there is none or it cannot be journaled. */
   unsynced(): UnsyncedRange | null;
   /** Notifies the log that its unsynced range was written to a frame. `sync` resolves when the frame is durable. */
@@ -75,8 +77,6 @@ export interface JournalSettings {
   bytes(): number;
   /** The total size to which the journal may grow while many logs use it. */
   grownMaxBytes(): number;
-  /** False while an older build may have to replay the journal. It is then one file, and write-behind is disabled. */
-  hasHalves(): boolean;
 }
 
 interface Generation {
@@ -115,8 +115,10 @@ export class Journal {
   readonly #beginning = new Semaphore(1);
   /** The number of generations started so far, which is also the next generation number. */
   #generationCount = 0;
-  /** The disk space reserved for write-behind buffers. Null while write-behind is disabled. */
+  /** The disk space reserved for write-behind buffers. Null until both halves exist. */
   #reservation: SpaceReservation | null = null;
+  /** The logs that may use the journal. Null while there is no journal. */
+  #logs: JournaledLogs | null = null;
   /** The life cycle of the journal's files, which exist only while there is a load of small syncs. */
   #state: "absent" | "running" | "removing" = "absent";
   /** The journal's task, which runs from the creation of the files to their removal. */
@@ -219,8 +221,9 @@ export class Journal {
 
   /** Whether the log may use the journal. Members keep their files open, so the file pool limits their number. */
   #admits(log: JournalMember): boolean {
-    if (this.#active === null) return false;
-    if (this.#active.members.has(log) || this.#generations.some(({ members }) => members.has(log))) return true;
+    if (this.#active?.members.has(log) === true) return true;
+    if (this.#logs?.use(log.key) !== true || this.#active === null) return false;
+    if (this.#generations.some(({ members }) => members.has(log))) return true;
     const count = this.#generations.reduce((sum, { members }) => sum + members.size, this.#waiting.size);
     return count < this.services.files.limit / 2;
   }
@@ -257,42 +260,46 @@ export class Journal {
     assert(this.#generations.length === 0 && this.#reservation === null, "the previous journal was removed");
     this.#unjournaled.syncs = 0;
     this.#state = "running";
-    this.#running = this.#run(maxBytes, this.settings.hasHalves());
+    this.#running = this.#run(maxBytes);
     this.services.world.own(this.#running, "the journal");
   }
 
-  async #run(maxBytes: number, hasHalves: boolean): Promise<void> {
+  async #run(maxBytes: number): Promise<void> {
     const files: JournalFile[] = [];
     const generations: Generation[] = [];
+    const logs = (this.#logs = new JournaledLogs(this.services));
     this.#watch(files);
-    // Created first, so that the halves' directory sync covers it: recovery detects a missing half by this file.
-    const heldBytes = Math.min(Math.floor(maxBytes * BUFFERED_MAX.share), BUFFERED_MAX.bytes);
-    if (hasHalves) this.#reservation = new SpaceReservation(this.services, heldBytes);
-    for (const name of JOURNAL_HALVES.slice(0, hasHalves ? 2 : 1)) {
-      const file = this.#create(name, hasHalves ? Math.floor(maxBytes / 2) : maxBytes, hasHalves ? 2 : 1);
+    for (const name of JOURNAL_HALVES) {
+      const file = this.#create(name, Math.floor(maxBytes / 2), logs.journalId);
       if (file !== null) files.push(file);
       const generation = file === null ? null : await this.#beginGeneration(file);
       if (generation === null) this.#remove();
       else generations.push(generation);
       if (this.#isRemoving) break;
     }
+    if (!this.#isRemoving) {
+      // Recovery detects a missing half by this file, so it is created after both, and is durable before any frame.
+      const heldBytes = Math.min(Math.floor(maxBytes * BUFFERED_MAX.share), BUFFERED_MAX.bytes);
+      this.#reservation = new SpaceReservation(this.services, heldBytes);
+      logs.open();
+    }
     const { settings } = this;
     const grownMaxBytes = settings.grownMaxBytes();
-    const isCurrent = () =>
-      settings.bytes() === maxBytes && settings.grownMaxBytes() === grownMaxBytes && settings.hasHalves() === hasHalves;
+    const isCurrent = () => settings.bytes() === maxBytes && settings.grownMaxBytes() === grownMaxBytes;
     await Promise.all(generations.map((generation) => this.#runGenerations(generation, isCurrent)));
     assert(this.#generations.every(isCheckpointed), "segments are synced before the journal is removed");
     this.#idle?.cancel();
     await this.#reservation?.remove();
+    await logs.remove();
     for (const file of files.toReversed()) await file.remove();
     for (const generation of this.#generations) this.#discard(generation);
-    this.#reservation = null;
+    this.#reservation = this.#logs = null;
     this.#state = "absent";
   }
 
-  #create(name: string, maxBytes: number, version: JournalVersion): JournalFile | null {
+  #create(name: string, maxBytes: number, journalId: string): JournalFile | null {
     try {
-      return new JournalFile(this.services, name, maxBytes, version);
+      return new JournalFile(this.services, name, maxBytes, journalId);
     } catch (error) {
       if (isExhausted(error)) return null;
       throw error;
@@ -404,6 +411,10 @@ export class Journal {
       else this.#endGeneration(generation);
       return [];
     }
+    assert(
+      taken.every(({ log }) => this.#logs?.has(log.key)),
+      "a frame contains only listed logs",
+    );
     // The logs become members before the write, because even a failed write may leave a complete frame.
     for (const { log } of taken) generation.members.add(log);
     try {
@@ -461,6 +472,7 @@ export class Journal {
       if (lost !== undefined && !this.#isRemoving)
         logger.warn({ path: lost.path }, "journal file was deleted or truncated: flushing its records to the segments");
       if (lost !== undefined || this.frames === frames) this.#remove();
+      this.#logs?.prune([...this.#waiting, ...this.#generations.flatMap(({ members }) => [...members])]);
       this.#watch(files);
     });
   }

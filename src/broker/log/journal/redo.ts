@@ -13,8 +13,9 @@ import { markDiscarded } from "../directory/unreported-crash.js";
 import { JOURNAL_HALVES, JOURNAL_SPACE, LOST } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
+import { readJournaledLogs, removeJournaledLogs } from "./journaled-logs.js";
 import { whyForeign, type SegmentWrite } from "./replaced-segment-detection.js";
-import { decodeJournal, HEAD_BYTES, isAnyCorrupt, type FoundJournal, type Redo } from "./journal-format.js";
+import { decodeJournal, isAnyCorrupt, type FoundJournal, type Redo } from "./journal-format.js";
 import { readAroundErrors } from "../files/unreadable-sectors.js";
 
 const CONCURRENT_FILES = 8;
@@ -22,17 +23,22 @@ const CONCURRENT_FILES = 8;
 /** A segment's path, relative to the log directory, and the writes to replay into the segment. */
 type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
 
-type Half = FoundJournal & { readonly path: string; readonly bytes: number };
+type Half = FoundJournal & { readonly path: string };
 
 /** Replays a log directory's journal, if it has one. @throws DiskFault; the call can be retried after "full" */
 export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
   const halves = await readHalves({ disk, logger }, directory);
   const path = halves[0]?.path;
   const hasReservation = await disk.exists(`${directory}/${JOURNAL_SPACE}`);
-  if (mayLackFrames(halves, hasReservation)) await markDiscarded(disk, directory);
+  const journalIds = halves.flatMap(({ journalId }) => journalId ?? []);
+  const listed = await readJournaledLogs(disk, directory, journalIds);
+  if (mayLackFrames(halves, hasReservation)) {
+    const present = await listPartitionDirectories(disk, directory);
+    await markDiscarded(disk, directory, listed === null ? "all" : present.filter((key) => listed.has(key)));
+  }
   if (hasReservation || path !== undefined) await unlinkDurably(disk, `${directory}/${JOURNAL_SPACE}`);
   // The previous process may have crashed before its removal of the journal was durable.
-  if (path === undefined) return disk.syncDirectory(directory);
+  if (path === undefined) return finish(disk, directory);
   const redos = halves.flatMap((half) => half.redos);
   const isCorrupt = isAnyCorrupt(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
@@ -47,11 +53,12 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   if (!isCorrupt && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
     for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
-    return;
+    return finish(disk, directory);
   }
-  // A corrupt journal does not show which logs lost bytes, so all logs are marked as incomplete.
+  // A corrupt journal does not show which logs lost bytes, so all that it may have contained are marked as incomplete.
   for (const partitionDir of await listPartitionDirectories(disk, directory))
-    if (isCorrupt || replaced.has(partitionDir)) await writeMarkerFile(disk, `${directory}/${partitionDir}`, LOST);
+    if ((isCorrupt && listed?.has(partitionDir) !== false) || replaced.has(partitionDir))
+      await writeMarkerFile(disk, `${directory}/${partitionDir}`, LOST);
   const keptName = (halfPath: string) => unusedName(disk, `${halfPath}.${isCorrupt ? "damaged" : "unreplayed"}`);
   const kept = await keptName(path);
   if (isCorrupt)
@@ -70,17 +77,24 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
     });
     await disk.syncDirectory(directory);
   }
+  await finish(disk, directory);
+}
+
+/** The list goes last, because a replay that is repeated without it would put all logs in doubt. */
+async function finish(disk: Disk, directory: string): Promise<void> {
+  await removeJournaledLogs(disk, directory);
+  await disk.syncDirectory(directory);
 }
 
 /**
  * Whether the newest frames may be missing. A power loss tears only a frame that was never acknowledged, but a damaged
- * frame looks the same. The space reservation is created just before the two halves, and removed before them.
+ * frame looks the same. The space reservation is created after the two halves, and removed before them. A file
+ * that ends with an intact frame is normal, because a frame may extend the file or fill it.
  */
 function mayLackFrames(halves: readonly Half[], hasReservation: boolean): boolean {
   const readable = halves.filter(({ generationNumber }) => generationNumber >= 0);
   if (hasReservation && readable.length < JOURNAL_HALVES.length) return true;
-  // A file is extended ahead of its frames, so it rarely ends with one.
-  return readable.some(({ isTorn, end, bytes }) => isTorn || end + HEAD_BYTES > bytes);
+  return readable.some(({ isTorn }) => isTorn);
 }
 
 async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, directory: string) {
@@ -92,7 +106,7 @@ async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, dire
     const found = decodeJournal(asBuffer(bytes));
     if (found.corrected.length > 0)
       logger.warn({ path, positions: found.corrected }, "corrected corrupt bytes in the journal using its checksums");
-    halves.push({ ...found, path, bytes: bytes.length });
+    halves.push({ ...found, path });
   }
   return halves;
 }

@@ -138,7 +138,7 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
 
   const isCorrupt = scanned.corruptRanges.length > 0;
   if (isCorrupt) mark(SUSPECT);
-  // The first sync of a new batch removes this marker. By then, the controller has made this replica a follower.
+  // `PartitionLog.forgetLoss` removes this marker.
   if (lost) mark(LOST);
   if (scanned.cut?.doubtful === true) steps.push({ do: "quarantine" });
   if (scanned.cut !== null) steps.push({ do: "cut" });
@@ -150,7 +150,12 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
   if (!isCorrupt) unmark(SUSPECT);
   // Corrupt bytes at the end may hide later batches, even if the offsets that they are known to hold are deleted.
   const mayHideEnd = scanned.corruptRanges.at(-1)?.next === scanned.end;
-  const discards = !lost && !found.clean && (scanned.cut !== null || found.lacksNewestSegment === true || mayHideEnd);
+  const isUnacknowledged = knowsUnacknowledged(found) && scanned.end >= found.syncedEnd;
+  const discards =
+    !lost &&
+    !found.clean &&
+    !isUnacknowledged &&
+    (scanned.cut !== null || found.lacksNewestSegment === true || mayHideEnd);
   return { lost, discards, steps };
 }
 

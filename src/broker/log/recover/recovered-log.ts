@@ -25,6 +25,5 @@ export interface RecoveredLog {
   readonly producers: ProducerStateManager;
   /** Offsets of the producer snapshots. */
   readonly snapshots: number[];
-  readonly lostMarker: boolean;
   readonly report: RecoveryReport;
 }

@@ -6,6 +6,7 @@ import {
   COMPACTED,
   EPOCH_CHECKPOINT,
   INDEX_KINDS,
+  PARTITION_METADATA,
   SEGMENT_KINDS,
   START_MARKER,
   SUSPECT,
@@ -81,7 +82,9 @@ export class RecoveryDirectory {
       }
     }
     segments.sort((a, b) => a.base - b.base);
-    this.lacksNewestSegment = (segments.at(-1)?.base ?? -1) < newestBase;
+    // A crash during the creation of a log leaves only the topic id.
+    const wasCreated = [...this.files.keys()].some((name) => name !== PARTITION_METADATA);
+    this.lacksNewestSegment = wasCreated && (segments.at(-1)?.base ?? -1) < newestBase;
     const first = segments.findLastIndex(({ base }) => base <= start);
     for (const { base } of segments.splice(0, Math.max(0, first))) await this.removeSegment(base);
     for (const { base } of segments) indexed.delete(base);

@@ -126,7 +126,6 @@ class Recovery {
       epochsChanged: epochs === null || !this.#epochs.equals(noted),
       producers: this.#producers,
       snapshots: this.#snapshots,
-      lostMarker: lost,
       report: {
         clean: clean && cutBytes === 0 && !lost,
         cutBytes,

@@ -15,7 +15,6 @@ export interface SlotOptions {
   readonly reserve?: () => Reserve;
   readonly journalBytes?: () => number;
   readonly journalGrownMaxBytes?: () => number;
-  readonly journalHasHalves?: () => boolean;
   readonly wasTakenOver?: boolean;
   readonly cordoned?: () => readonly string[];
   /** If there is only one path, a failure of its disk halts the broker. */
